@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 
-const FILE = '.github/actions/deploy/src/install/released-files.json';
+const FILE = '.github/actions/deploy/src/features/install/released-files.json';
 
 const git = (...args) => execFileSync('git', args, { maxBuffer: 1e9 });
 // 128 bits, as `digestOf` in template.ts.

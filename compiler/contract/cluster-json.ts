@@ -34,8 +34,6 @@ export type BeIndex = number | 'cn';
 
 export type FeRole = 'follower' | 'observer';
 
-export type { BePorts, FePorts };
-
 type SshValues = HostValues['ssh'];
 
 export interface BastionAccess extends Omit<SshValues['bastion'], 'host'> {

@@ -1,9 +1,10 @@
 import { hostPort } from '../contract/address.ts';
-import type { BePorts, MonitoringKind } from '../contract/cluster-json.ts';
+import type { MonitoringKind } from '../contract/cluster-json.ts';
 import { plural } from '../diagnostics/wording.ts';
 import type { Be, ClientProxy, Cluster, Fe, Host } from '../model/cluster.ts';
 import { sendsAlerts } from '../monitoring/containers.ts';
 import { isMonitoringTool, toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
+import type { BePorts } from '../schema/cluster-yaml.ts';
 import { escapeMarkdownText, escapeMermaidLabel, markdownCodeSpan } from './escape.ts';
 import { mysqlCommand } from './mysql-command.ts';
 import { beServiceName } from './service-folders.ts';

@@ -1,14 +1,13 @@
 import type {
   BackupSettings,
   BeIndex,
-  BePorts,
   BucketSettings,
   ClusterJson,
   CompiledHost,
   FeRole,
   RegistryLogin,
 } from '../contract/cluster-json.ts';
-import type { ClientsValues, ClusterValues, HostValues, MonitoringValues } from '../schema/cluster-yaml.ts';
+import type { BePorts, ClientsValues, ClusterValues, HostValues, MonitoringValues } from '../schema/cluster-yaml.ts';
 
 type ReplacedClusterKey = 'cluster' | 'starrocks' | 'master_host' | 'images';
 type ClusterJsonKey = 'version' | 'master_host' | 'fe_ports' | 'password_env';

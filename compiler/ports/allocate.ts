@@ -1,7 +1,8 @@
-import type { BeIndex, BePorts, FePorts } from '../contract/cluster-json.ts';
+import type { BeIndex } from '../contract/cluster-json.ts';
 import { jsonField, jsonList } from '../contract/unchecked-json.ts';
 import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { capitalize } from '../diagnostics/wording.ts';
+import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
 import type { Located, Span } from '../source/span.ts';
 import {
   type BePortName,

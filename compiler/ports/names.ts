@@ -1,4 +1,5 @@
-import type { BeIndex, BePorts, FePorts } from '../contract/cluster-json.ts';
+import type { BeIndex } from '../contract/cluster-json.ts';
+import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
 import { FE_PORTS_SCHEMA, schemaDefinitions } from '../schema/cluster-yaml.ts';
 
 export type FePortName = keyof FePorts;

@@ -1,6 +1,7 @@
 import { isMap, isPair, isScalar, isSeq, type Node, type Pair, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml';
-import type { BeIndex, BePorts, FePorts } from '../contract/cluster-json.ts';
+import type { BeIndex } from '../contract/cluster-json.ts';
 import { legacyPortName } from '../rules/renamed-keys.ts';
+import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
 import { applyEdits, type TextEdit } from '../source/span.ts';
 
 /** Ports to write into cluster.yaml: those of all FEs, and those of BE instances. */

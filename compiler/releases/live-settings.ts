@@ -102,7 +102,10 @@ function bySeries<Of>(groups: Groups<Of>, entries: (of: Of) => (readonly [string
   return found;
 }
 
-/** Whether a running node of this release accepts another value. That says nothing about its effect: see `isLiveSetting`. */
+/**
+ * Whether a running node of this release accepts another value. That says nothing about its effect: see
+ * `isLiveSetting`.
+ */
 export const isMutableSetting = (node: FeOrBe, name: string, release: string): boolean =>
   mutableBySeries[node].get(seriesOf(release))?.has(name) === true;
 

@@ -27,8 +27,6 @@ import {
   toSharedDataSetting,
 } from './storage-conf.ts';
 
-export { isStorageKey } from './storage-conf.ts';
-
 type DraftSharedData = NonNullable<ClusterDraft['shared_data']>;
 
 /** The port at which an FE of a shared-data cluster answers compute nodes, by default. */

@@ -1,10 +1,10 @@
 import ssh2 from 'ssh2';
 import { pack } from 'tar-stream';
 import { $ } from 'zx';
-import { readDesiredState } from '#deploy/repository/desired-state.ts';
+import { readDesiredState } from '#deploy/remote/repository/desired-state.ts';
+import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
+import { parseKnownHosts } from '#deploy/remote/ssh/known-hosts.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
-import { newSshCounters } from '#deploy/ssh/counters.ts';
-import { parseKnownHosts } from '#deploy/ssh/known-hosts.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
 import { labAvailable } from '../lab/available.ts';

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import { indexHashedHosts, knownKeysOf, parseKnownHosts } from '#deploy/ssh/known-hosts.ts';
+import { indexHashedHosts, knownKeysOf, parseKnownHosts } from '#deploy/remote/ssh/known-hosts.ts';
 import { keyPair } from '../sandbox/key-pair.ts';
 import { median, seconds, shown } from './median.ts';
 

@@ -1,5 +1,5 @@
-import { makePlan } from '#deploy/plan/plan.ts';
-import { cluster, deployed, emptyWorld, everything } from '../unit/plan/worlds.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { cluster, deployed, emptyWorld, everything } from '../unit/planner/plan/worlds.ts';
 import { seconds, shown } from './median.ts';
 
 /**

@@ -1,6 +1,6 @@
-import { makePlan } from '#deploy/plan/plan.ts';
-import { exploreStates, provePlan } from '#deploy/prove/prove.ts';
-import { cluster, deployed, everything, type HostSketch, meets } from '../unit/plan/worlds.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { exploreStates, provePlan } from '#deploy/planner/prove/prove.ts';
+import { cluster, deployed, everything, type HostSketch, meets } from '../unit/planner/plan/worlds.ts';
 import { checkWorlds } from '../worlds/check-worlds.ts';
 import { median, seconds, shown } from './median.ts';
 

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { STATISTICS_DATABASE } from '#deploy/remote/starrocks/replicas.ts';
+import { parseTabletTotals } from '#deploy/remote/starrocks/rows.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
-import { STATISTICS_DATABASE } from '#deploy/starrocks/replicas.ts';
-import { parseTabletTotals } from '#deploy/starrocks/rows.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
 import { WritingClient } from '../e2e/writing-client.ts';

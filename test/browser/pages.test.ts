@@ -1,12 +1,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { visibleText } from '#deploy/base/safe-text/visible.ts';
 import { driftIssue } from '#deploy/report/drift-issue.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { planComment } from '#deploy/report/plan-comment.ts';
-import { visibleText } from '#deploy/safe-text/visible.ts';
+import { hostileReview, hostileTexts } from '../unit/planner/review/hostile.ts';
 import { hostile } from '../unit/report/sample.ts';
-import { hostileReview, hostileTexts } from '../unit/review/hostile.ts';
 import { Browser } from './browser.ts';
 import { describeInBrowser } from './describe-in-browser.ts';
 import { gitHubPage, type Page, type Table, WIDTH } from './github-page.ts';

@@ -1,4 +1,5 @@
-import { workflowPatch } from '#deploy/install/repository-update.ts';
+import { workflowPatch } from '#deploy/features/install/repository-update.ts';
+import { reviewChange } from '#deploy/planner/review/review.ts';
 import { checkSummary } from '#deploy/report/check-summary.ts';
 import { driftIssue } from '#deploy/report/drift-issue.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
@@ -6,9 +7,8 @@ import { plannedStep } from '#deploy/report/phases.ts';
 import { planComment } from '#deploy/report/plan-comment.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { updatePullRequestBody } from '#deploy/report/update-pull-request.ts';
-import { reviewChange } from '#deploy/review/review.ts';
+import { sides, three, yaml } from '../unit/planner/review/sides.ts';
 import { report } from '../unit/report/sample.ts';
-import { sides, three, yaml } from '../unit/review/sides.ts';
 
 export const context = { commit: '4f2a9c1d0b7e'.padEnd(40, '0'), base: '91c0ffee1234'.padEnd(40, '0') };
 

@@ -1,10 +1,10 @@
 /** The npm scripts of the commands: in package.json, in the repository of a cluster, and in the manual. */
 import type { CommandGroup } from '#deploy/cli/command.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
-import { commandScripts } from '#deploy/install/owner-files.ts';
+import { commandScripts } from '#deploy/features/install/owner-files.ts';
 import { code, table } from './markdown-table.ts';
 
-export const SCRIPT_NAMES = '.github/actions/deploy/src/install/script-names.json';
+export const SCRIPT_NAMES = '.github/actions/deploy/src/features/install/script-names.json';
 
 const names = COMMANDS.filter(({ npmScript }) => npmScript !== undefined).map(({ name }) => name);
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { VERB_NAMES } from '#deploy/base/verbs.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
-import { VERB_NAMES } from '#deploy/verbs.ts';
 import { COMMAND_LIST, withAllCommands } from './command-list.ts';
 import { SCRIPT_NAMES, scriptNamesText, withCommandScripts } from './command-scripts.ts';
 

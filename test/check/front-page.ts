@@ -1,10 +1,10 @@
 /** The parts of README.md that `npm run docs` writes. */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { MANUAL_INDEX } from '#deploy/install/manual.ts';
+import { MANUAL_INDEX } from '#deploy/features/install/manual.ts';
+import { reviewChange } from '#deploy/planner/review/review.ts';
 import { planComment } from '#deploy/report/plan-comment.ts';
-import { reviewChange } from '#deploy/review/review.ts';
-import { sides } from '../unit/review/sides.ts';
+import { sides } from '../unit/planner/review/sides.ts';
 import { table } from './markdown-table.ts';
 
 /** Returns the program's comment on a change of the front page's cluster.yaml, up to its second chapter, as a quotation. */

@@ -13,10 +13,19 @@ beforeAll(async () => {
   graph = await importGraph([`${action}/main.ts`]);
 });
 
-/** The table of folders in the README, from top to bottom. */
-const floors = [...readFileSync(`${action}/README.md`, 'utf8').matchAll(/^\| \[?`([^`]+?)\/?`.*? \| (.*) \|$/gm)].map(
-  ([, folder = '', answers = '']) => ({ folder, isPure: /Pure\b/.test(answers) }),
-);
+const [layerTable = ''] = /^\| group \| layer \|.*?\n\n/ms.exec(readFileSync(`${action}/README.md`, 'utf8')) ?? [];
+
+/** The rows of the table of layers in the README, from top to bottom. Each links to a folder or a file. */
+const layers = [...layerTable.matchAll(/\]\(([^)]+)\) \| (.*) \|$/gm)].map(([, link = '', answers = '']) => ({
+  path: join(action, link),
+  isPure: answers.endsWith('Pure.'),
+}));
+
+/** Returns the row of the innermost folder that holds this file, or -1. */
+function layerOf(file: string): number {
+  const depths = layers.map(({ path }) => (`${file}/`.startsWith(`${path}/`) ? path.length : 0));
+  return Math.max(...depths) === 0 ? -1 : depths.indexOf(Math.max(...depths));
+}
 
 /** All sources, with those that only have types, which the bundler leaves out. */
 const sources = (): string[] =>
@@ -30,6 +39,16 @@ const importsOf = (file: string): string[] =>
   [...readFileSync(file, 'utf8').matchAll(/^(?:import|export)\b[^;'"]*?from '([.#][^']+\.ts)'/gm)].map(
     ([, path = '']) => (path.startsWith('#compiler/') ? path.slice(1) : join(dirname(file), path)),
   );
+
+/**
+ * The names after `export function`, `export type` and the like, and those in `export { a }` or `export const { a }`.
+ */
+function exportsOf(file: string): Set<string> {
+  const found = readFileSync(file, 'utf8').matchAll(
+    /^export (?:[a-z]+\*? )*\{([^}]*)\}|^export (?:abstract |async )?[a-z]+\*? (\w+)/gm,
+  );
+  return new Set([...found].flatMap(([, list = '', name]) => name ?? list.match(/\w+(?=\s*(?:,|$))/g) ?? []));
+}
 
 const importers = (wanted: RegExp): string[] =>
   [...graph].filter(([, imports]) => imports.some(path => wanted.test(path))).map(([file]) => file);
@@ -91,29 +110,29 @@ describe('the import graph', () => {
   });
 
   it('has pure folders where the table says so', () => {
-    const pure = floors.filter(({ isPure, folder }) => isPure && folder !== 'compiler');
+    const pure = layers.filter(({ isPure, path }) => isPure && path !== 'compiler');
     expect(pure.length).toBeGreaterThan(5);
     const impure =
       /^(node:)?(fs|fs\/promises|net|http|https|child_process|os|dns|tls|timers\/promises)$|^(ssh2|mysql2|zx|@actions\/)/;
-    for (const { folder } of pure) {
-      expect(importers(impure).filter(inFolder(`${action}/${folder}`))).toEqual([]);
-      expect(users(`${action}/${folder}`, impureGlobals)).toEqual([]);
+    for (const { path } of pure) {
+      expect(importers(impure).filter(inFolder(path))).toEqual([]);
+      expect(users(path, impureGlobals)).toEqual([]);
     }
   });
 
-  it('runs from each folder only to those below it', () => {
-    const rank = (file: string): number =>
-      file.startsWith('compiler/')
-        ? floors.length
-        : floors.findIndex(({ folder }) => `${file}/`.startsWith(`${action}/${folder}/`));
+  it('has a layer for each file, and a file in each layer', () => {
+    expect(sources().filter(file => layerOf(file) < 0)).toEqual([]);
+    const used = new Set(sources().map(layerOf));
+    expect(layers.filter((_, row) => !used.has(row))).toEqual([]);
+  });
+
+  it('runs from each layer only to those below it', () => {
     const strayed = sources().flatMap(file =>
       importsOf(file)
-        // Files beside `main.ts` serve all folders.
-        .filter(target => rank(target) >= 0 && rank(target) < rank(file))
+        .filter(target => layerOf(target) < layerOf(file))
         .map(target => `${file} -> ${target}`),
     );
     expect(strayed).toEqual([]);
-    expect(sources().filter(file => file.split('/').length > 5 && rank(file) < 0)).toEqual([]);
   });
 
   it('has no circle', () => {
@@ -129,16 +148,34 @@ describe('the import graph', () => {
     expect(circles).toEqual([]);
   });
 
-  it('lets ssh/ alone know ssh2', () => {
-    expect(importers(/^ssh2$/).filter(file => !inFolder(`${action}/ssh`)(file))).toEqual([]);
+  it('lets remote/ssh/ alone know ssh2', () => {
+    expect(importers(/^ssh2$/).filter(file => !inFolder(`${action}/remote/ssh`)(file))).toEqual([]);
   });
 
-  it('lets starrocks/ alone know SQL', () => {
-    expect(importers(/^mysql2/).filter(file => !inFolder(`${action}/starrocks`)(file))).toEqual([]);
+  it('lets remote/starrocks/ alone know mysql2', () => {
+    expect(importers(/^mysql2/).filter(file => !inFolder(`${action}/remote/starrocks`)(file))).toEqual([]);
   });
 
   it('lets action/job.ts alone know @actions/core', () => {
     expect(importers(/^@actions\/core$/)).toEqual([`${action}/action/job.ts`]);
+  });
+});
+
+describe('the sources', () => {
+  it('have at most a dozen entries in src/', () => {
+    expect(readdirSync(action).length).toBeLessThanOrEqual(12);
+  });
+
+  it('export no name twice', () => {
+    const exporters = new Map<string, string[]>();
+    for (const file of sources())
+      for (const name of exportsOf(file)) exporters.set(name, [...(exporters.get(name) ?? []), file]);
+    expect(exporters.size).toBeGreaterThan(1000);
+    expect([...exporters].filter(([, files]) => files.length > 1)).toEqual([]);
+  });
+
+  it('spread no object literal to hold off the formatter', () => {
+    expect(sources().filter(file => /\.\.\.\{/.test(readFileSync(file, 'utf8')))).toEqual([]);
   });
 });
 

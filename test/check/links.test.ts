@@ -2,7 +2,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { lexer, type Tokens, walkTokens } from 'marked';
 import { describe, expect, it } from 'vitest';
-import { MANUAL_INDEX } from '#deploy/install/manual.ts';
+import { MANUAL_INDEX } from '#deploy/features/install/manual.ts';
 import { headingSlugs } from './heading-slugs.ts';
 import { manualPages } from './manual-pages.ts';
 import { pageTexts, READMES } from './readme-keys.ts';

@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { MANUAL_FOLDER } from '#deploy/install/manual.ts';
+import { MANUAL_FOLDER } from '#deploy/features/install/manual.ts';
 
 export const manualPages = (): string[] => readdirSync(MANUAL_FOLDER).map(name => `${MANUAL_FOLDER}/${name}`);
 

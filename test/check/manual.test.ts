@@ -1,9 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
 import { lexer } from 'marked';
 import { describe, expect, it } from 'vitest';
-import { MANUAL_INDEX, MANUAL_PAGES, withMovedPages } from '#deploy/install/manual.ts';
-import { bundledRelease } from '#deploy/install/program-files.ts';
-import { planUpdate } from '#deploy/install/repository-update.ts';
+import { MANUAL_INDEX, MANUAL_PAGES, withMovedPages } from '#deploy/features/install/manual.ts';
+import { bundledRelease } from '#deploy/features/install/program-files.ts';
+import { planUpdate } from '#deploy/features/install/repository-update.ts';
 import { headingSlugs } from './heading-slugs.ts';
 import { manualPages } from './manual-pages.ts';
 import { sourcesWithoutComments } from './sources.ts';
@@ -14,14 +14,15 @@ it.each(['README.md', MANUAL_INDEX, ...manualPages()])('%s has at most about 10 
   expect(statSync(page).size).toBeLessThan(10_500);
 });
 
-it('a cluster gets every page at the same path: add a new one to install/manual.ts', () => {
+it('a cluster gets every page at the same path: add a new one to features/install/manual.ts', () => {
   const pages = Object.fromEntries([MANUAL_INDEX, ...manualPages()].map(page => [page, readFileSync(page, 'utf8')]));
   expect(Object.keys(MANUAL_PAGES).toSorted()).toEqual(Object.keys(pages).toSorted());
   expect(release.action).toMatchObject(pages);
 });
 
 it('every page that a message names is in the repository of a cluster, with that heading', () => {
-  // A text that is only the name of a file is no message. install/ writes pages, and its test follows their links.
+  // A text that is only the name of a file is no message.
+  // features/install/ writes pages, and its test follows their links.
   const named = [...sourcesWithoutComments()]
     .filter(([path]) => !path.includes('/install/'))
     // The Markdown links of a command go into docs/commands.md, where links.test.ts follows them.

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { parseSync, Visitor } from 'vite';
 
 /** Only these folders may send SQL. */
-const FOLDERS = ['starrocks', 'backup'].map(name => `.github/actions/deploy/src/${name}`);
+const FOLDERS = ['remote/starrocks', 'features'].map(name => `.github/actions/deploy/src/${name}`);
 
 /** Stands for a part of a statement that the program computes. */
 export const COMPUTED = '…';

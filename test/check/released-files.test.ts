@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import released from '#deploy/install/released-files.json' with { type: 'json' };
-import { VERSION } from '#deploy/version.ts';
+import { VERSION } from '#deploy/base/version.ts';
+import released from '#deploy/features/install/released-files.json' with { type: 'json' };
 import { hasRelease, type OldRelease } from '../old-release.ts';
 
 const versions = Object.keys(released.releases) as OldRelease[];

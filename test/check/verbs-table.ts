@@ -1,4 +1,4 @@
-import { VERB_NAMES, VERBS } from '#deploy/verbs.ts';
+import { VERB_NAMES, VERBS } from '#deploy/base/verbs.ts';
 import { code, table } from './markdown-table.ts';
 
 /** `verify` does the work of `status` there, and drift has a workflow of its own. */

@@ -1,18 +1,18 @@
-import { createUserStatements } from '#deploy/starrocks/deploy-user.ts';
+import { createUserStatements } from '#deploy/remote/starrocks/deploy-user.ts';
 import {
   SHOW_GLOBAL_VARIABLES,
   SHOW_HIDDEN_VARIABLES,
   SHOW_VERBOSE_VARIABLES,
   setGlobalStatement,
-} from '#deploy/starrocks/global-variables.ts';
-import { mutableBeSettingsStatement } from '#deploy/starrocks/read-settings.ts';
-import { partitionsStatement, replicasStatement } from '#deploy/starrocks/replicas.ts';
+} from '#deploy/remote/starrocks/global-variables.ts';
+import { mutableBeSettingsStatement } from '#deploy/remote/starrocks/read-settings.ts';
+import { partitionsStatement, replicasStatement } from '#deploy/remote/starrocks/replicas.ts';
 import {
   changedBeSettingsStatement,
   lowReplicaTablesStatement,
   SEES_EVERYTHING_SQL,
-} from '#deploy/starrocks/survey-statements.ts';
-import { badReplicasStatement } from '#deploy/starrocks/unhealthy-tablets.ts';
+} from '#deploy/remote/starrocks/survey-statements.ts';
+import { badReplicasStatement } from '#deploy/remote/starrocks/unhealthy-tablets.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 
 /**

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
+import { shellQuote } from '#deploy/base/shell-text.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { MachineCheck } from '#deploy/diagnose/machine-checks.ts';
-import { shellQuote } from '#deploy/ssh/shell-text.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { shellQuote } from '#deploy/ssh/shell-text.ts';
+import { shellQuote } from '#deploy/base/shell-text.ts';
 
 interface Said {
   readonly code: number | null;

@@ -1,8 +1,8 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Operation } from '#deploy/planner/world/operation.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
-import type { Operation } from '#deploy/world/operation.ts';
 import { ask } from '../faults/ask.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { Project } from './project.ts';

@@ -5,7 +5,7 @@ import { type Lab, type LabHost, type LabOptions, startLab } from '../lab/lab.ts
 import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { independentTests } from '../story-runner.ts';
-import { uutils, withoutUutils } from '../unit/machine/uutils.ts';
+import { uutils, withoutUutils } from '../unit/remote/machine/uutils.ts';
 import { Cluster, codesOf } from './cluster.ts';
 import { expectWhole, startByHand } from './first.ts';
 import { killedAt } from './killed-runner.ts';

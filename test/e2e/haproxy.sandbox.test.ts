@@ -11,7 +11,7 @@ import { haproxyFiles } from '#compiler/clients/haproxy.ts';
 import { killGroup } from '../sandbox/docker/container.ts';
 import { independentTests } from '../story-runner.ts';
 import { cluster, host } from '../unit/compiler/back/sample.ts';
-import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../unit/starrocks/fake-loads.ts';
+import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../unit/remote/starrocks/fake-loads.ts';
 
 /** Real HAProxy with the compiled files, before web servers that play FEs and BEs. */
 const at = (last: number): string => `127.0.93.${last}`;

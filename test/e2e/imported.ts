@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ImportSuccess } from '#compiler/import/write.ts';
 import { inspectCluster } from '#deploy/cli/commands/look.ts';
-import { importRunningCluster } from '#deploy/look/cluster-yaml.ts';
+import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
 import type { LabHost } from '../lab/lab.ts';
 import type { Cluster } from './cluster.ts';
 

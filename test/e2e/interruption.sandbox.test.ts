@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { StatementStats } from '#deploy/verify/interruption.ts';
+import type { StatementStats } from '#deploy/planner/verify/interruption.ts';
 import type { SandboxHost } from '../sandbox/sandbox.ts';
 import { noticedBy } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';

@@ -1,7 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Problem } from '#deploy/error.ts';
+import type { Problem } from '#deploy/base/error.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
 import { patience, storyRelease } from '../lab/real-images.ts';

@@ -1,9 +1,9 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { Container, ObservedMachine, World } from '#deploy/world/world.ts';
+import type { Container, ObservedMachine, World } from '#deploy/planner/world/world.ts';
 
 /**
- * Returns the part of a world that world/operation.ts predicts, in a form that makes the model's `now`, `new` and `pulled`
- * comparable with what real machines report.
+ * Returns the part of a world that planner/world/operation.ts predicts, in a form that makes the model's `now`, `new`
+ * and `pulled` comparable with what real machines report.
  */
 export function modelView(desired: ClusterJson, world: World, before: World): Readonly<Record<string, unknown>> {
   const id = world.cluster.known ? (world.cluster.value.frontends[0]?.cluster_id ?? null) : null;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
-import { runVerb, type VerbInput } from '#deploy/dispatch.ts';
+import { runVerb, type VerbInput } from '#deploy/features/dispatch.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
 import { prepareRun, type RunInput } from '#deploy/run/prepare-run.ts';

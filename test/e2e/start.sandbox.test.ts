@@ -176,7 +176,8 @@ describe('the place of that sandbox', () => {
 
   it('shows no StarRocks of this machine, which a deploy would refuse', async () => {
     const [, pattern = ''] =
-      /grep -lE '([^']+)' \/proc/.exec(readFileSync('.github/actions/deploy/src/machine/observe.sh', 'utf8')) ?? [];
+      /grep -lE '([^']+)' \/proc/.exec(readFileSync('.github/actions/deploy/src/remote/machine/observe.sh', 'utf8')) ??
+      [];
     const sandbox = await Sandbox.start({ hosts: 1, network, hidesOthers: true });
     const found = async (more: string) =>
       (await sandbox.host(0).run(`echo com.starrocks.StarRocksFE >process; grep -lE '${more}' process`)).stdout;

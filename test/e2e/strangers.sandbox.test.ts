@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { inspectCluster, type LookOptions } from '#deploy/cli/commands/look.ts';
-import { assessCluster } from '#deploy/look/assessment.ts';
+import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { type DriftRow, driftIssue, driftRows } from '#deploy/report/drift-issue.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { reviewChange } from '#deploy/review/review.ts';
+import { reviewChange } from '#deploy/planner/review/review.ts';
 import { GitHubServer } from '../github/server.ts';
 import { program } from '../program.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';

@@ -1,14 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
+import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
+import type { World } from '#deploy/planner/world/world.ts';
+import { findRemovedLocations } from '#deploy/remote/repository/earlier-settings.ts';
+import { findLeavingHosts } from '#deploy/remote/repository/leaving-hosts.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { findRemovedLocations } from '#deploy/repository/earlier-settings.ts';
-import { findLeavingHosts } from '#deploy/repository/leaving-hosts.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
-import { type Operation, operationOutcomes } from '#deploy/world/operation.ts';
-import type { World } from '#deploy/world/world.ts';
 import { patience } from '../lab/real-images.ts';
 import { modelView } from './model-view.ts';
 
@@ -66,7 +67,7 @@ export async function traced(
     return mine;
   });
   try {
-    const report = await executeRun(options);
+    const report = await executeRun(options, checkBackupStatus);
     const end = modelView(cluster, await lookAtAll(options), world);
     // Nobody observes nodes that have left.
     const deviations = differences(modelView(cluster, world, world), end).filter(one => !one.endsWith(GONE));

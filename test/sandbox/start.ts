@@ -6,7 +6,7 @@ import { styleText } from 'node:util';
 import { Command } from 'commander';
 import { argumentsWithNpmFlags } from '#compiler/command/npm-flags.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
-import { DeployError } from '#deploy/error.ts';
+import { DeployError } from '#deploy/base/error.ts';
 import { nodeTable } from '#deploy/report/node-table.ts';
 import { problemText } from '#deploy/report/note-log.ts';
 import { liveProgress, type ProgressView, plainProgress } from '#deploy/report/progress.ts';

@@ -4,7 +4,7 @@ import {
   countWrittenRows,
   hasWriteCheckDatabase,
   sendWriteCheckStatement,
-} from '#deploy/starrocks/write-check-tables.ts';
+} from '#deploy/remote/starrocks/write-check-tables.ts';
 import { replicasOf } from '../e2e/writing-client.ts';
 import { bootstrap, type Machine, openSite, type Row, type Site, until } from './machine.ts';
 

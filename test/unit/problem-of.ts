@@ -1,4 +1,4 @@
-import { DeployError, type Problem } from '#deploy/error.ts';
+import { DeployError, type Problem } from '#deploy/base/error.ts';
 
 /** Returns the problem with which the work fails. @throws any other error, or one if it succeeds */
 export async function problemOf(work: Promise<unknown>): Promise<Problem> {

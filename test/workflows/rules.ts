@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { RELEASE_SERIES } from '#compiler/releases/release-table.ts';
-import { VERB_NAMES } from '#deploy/verbs.ts';
+import { VERB_NAMES } from '#deploy/base/verbs.ts';
 import { CHOICES } from '../check/verbs-table.ts';
 import { type Job, parseWorkflow, type Step, type Workflow, type Yaml } from './workflow-file.ts';
 

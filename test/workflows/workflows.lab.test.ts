@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { VERSION } from '#deploy/version.ts';
+import { VERSION } from '#deploy/base/version.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { lockedKey } from '../e2e/locked-key.ts';
 import { formsOf, keyForms } from '../e2e/secret-forms.ts';

@@ -1,9 +1,9 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type GroundTruth, injectFault, possibleFaults, type SimulatedFault } from '#deploy/prove/fault.ts';
-import { withBlacklistEntry } from '#deploy/world/blacklists.ts';
-import { newBackendRow, updateFeData, updateMachine } from '#deploy/world/build-world.ts';
-import { majority } from '#deploy/world/gates.ts';
-import { isStoragePath, nodeServicesOf } from '#deploy/world/placement.ts';
+import { type GroundTruth, injectFault, possibleFaults, type SimulatedFault } from '#deploy/planner/prove/fault.ts';
+import { withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
+import { newBackendRow, updateFeData, updateMachine } from '#deploy/planner/world/build-world.ts';
+import { majority } from '#deploy/planner/world/gates.ts';
+import { isStoragePath, nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import {
   type ClusterRows,
   type Container,
@@ -17,8 +17,8 @@ import {
   type UpgradeSwitches,
   unknown,
   type World,
-} from '#deploy/world/world.ts';
-import { addedAgain } from '../unit/plan/worlds.ts';
+} from '#deploy/planner/world/world.ts';
+import { addedAgain } from '../unit/planner/plan/worlds.ts';
 import type { Damage } from './recipe.ts';
 
 /** Returns the world after the damage; unchanged if the damage is not possible there. */

@@ -1,5 +1,5 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { cluster, type HostSketch } from '../unit/plan/worlds.ts';
+import { cluster, type HostSketch } from '../unit/planner/plan/worlds.ts';
 import { type Edit, type HostRecipe, RELEASES, type Recipe } from './recipe.ts';
 
 const MOST_FRONTENDS = 7;

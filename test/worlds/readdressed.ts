@@ -1,7 +1,7 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { nodeServicesOf } from '#deploy/world/placement.ts';
-import { known, nodeKey, unknown, type World } from '#deploy/world/world.ts';
-import { stopped } from '../unit/plan/worlds.ts';
+import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
+import { known, nodeKey, unknown, type World } from '#deploy/planner/world/world.ts';
+import { stopped } from '../unit/planner/plan/worlds.ts';
 
 /** Gives every second machine whose address the edits changed that address, with all that is on it. */
 export function readdressed(was: ClusterJson, now: ClusterJson, world: World): World {

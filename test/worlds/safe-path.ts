@@ -1,10 +1,10 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import type { GroundTruth } from '#deploy/prove/fault.ts';
-import { invariantViolations } from '#deploy/prove/invariants.ts';
-import { stateKey } from '#deploy/prove/state-key.ts';
-import { afterHeartbeats } from '#deploy/world/cluster-model.ts';
-import { afterOperation, type Operation } from '#deploy/world/operation.ts';
-import { type BackendRow, isBackendAt, known, nodeKey, type World } from '#deploy/world/world.ts';
+import type { GroundTruth } from '#deploy/planner/prove/fault.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { stateKey } from '#deploy/planner/prove/state-key.ts';
+import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { afterOperation, type Operation } from '#deploy/planner/world/operation.ts';
+import { type BackendRow, isBackendAt, known, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { undone } from './undone.ts';
 
 /** One change of one node, without any order. */

@@ -1,7 +1,7 @@
-import type { Wave } from '#deploy/plan/plan.ts';
-import { staleFiles } from '#deploy/world/cluster-view.ts';
-import { nodeServicesOf } from '#deploy/world/placement.ts';
-import type { Step } from '#deploy/world/step.ts';
+import type { Wave } from '#deploy/planner/plan/plan.ts';
+import { staleFiles } from '#deploy/planner/world/cluster-view.ts';
+import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
+import type { Step } from '#deploy/planner/world/step.ts';
 import type { Triple } from './triple.ts';
 
 /** The parts of a plan that show which situation it is for. */

@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { removedServicesByHost } from '#deploy/review/assumed-world.ts';
-import { isBackendAt, nodeKey, type World } from '#deploy/world/world.ts';
+import { removedServicesByHost } from '#deploy/planner/review/assumed-world.ts';
+import { isBackendAt, nodeKey, type World } from '#deploy/planner/world/world.ts';
 
 /** Lists what is not as declared on the machines that can be observed. Tablets may take days to leave. */
 export function undone(desired: ClusterJson, was: ClusterJson, world: World): string[] {

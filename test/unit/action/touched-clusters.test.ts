@@ -6,7 +6,7 @@ import { findClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
 import { declaresBackup, touchedClusters } from '#deploy/action/touched-clusters.ts';
 import { GitHubServer } from '../../github/server.ts';
-import { gitIn } from '../repository/git-in.ts';
+import { gitIn } from '../remote/repository/git-in.ts';
 
 const before = process.cwd();
 let folder: string;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { withAddedHostKeys } from '#deploy/cli/host-keys.ts';
-import { keyTypeOf, knownKeysOf, normalizeKnownHosts, parseKnownHosts } from '#deploy/ssh/known-hosts.ts';
+import { keyTypeOf, knownKeysOf, normalizeKnownHosts, parseKnownHosts } from '#deploy/remote/ssh/known-hosts.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
 const key = () => {

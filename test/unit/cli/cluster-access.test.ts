@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { DeployError } from '#deploy/base/error.ts';
 import { parseFeAddress } from '#deploy/cli/cluster-access.ts';
-import { DeployError } from '#deploy/error.ts';
 
 test.each([
   ['10.0.0.11', '10.0.0.11', 9030],

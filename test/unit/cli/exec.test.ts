@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { makeProblem } from '#deploy/base/error.ts';
 import { summariseOutcomes } from '#deploy/cli/commands/exec.ts';
-import { makeProblem } from '#deploy/error.ts';
 
 const gone = (host: string) =>
   makeProblem({ code: 'E_UNREACHABLE', host, message: `${host} cannot be reached.`, hint: 'Start that machine.' });

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { checkGitHubSettings, gitHubSetupSteps } from '#deploy/cli/github-settings.ts';
-import { gitUrlRepository } from '#deploy/github/server.ts';
+import { gitUrlRepository } from '#deploy/remote/github/server.ts';
 
 /** What the repository acme/infra has, by path; what is not here is not there. */
 const complete: Readonly<Record<string, object>> = {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { askForNewCluster, commonDisks, suggestDataFolder } from '#deploy/cli/new-cluster.ts';
-import { parseNewMachine, suggestedLoginUser } from '#deploy/machine/new-machine.ts';
+import { parseNewMachine, suggestedLoginUser } from '#deploy/remote/machine/new-machine.ts';
 
 const GB = 1e6;
 const answer = (disks: Readonly<Record<string, number>>, more = 'uid 0') =>

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { readProjectAndUserKnownHosts } from '#deploy/cli/host-keys.ts';
-import { knownKeysOf } from '#deploy/ssh/known-hosts.ts';
+import { knownKeysOf } from '#deploy/remote/ssh/known-hosts.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
 let home: string;

@@ -1,10 +1,10 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
-import type { MachineChange } from '#deploy/conditions/condition.ts';
 import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
+import type { MachineChange } from '#deploy/planner/conditions/condition.ts';
+import type { ObservedMachine } from '#deploy/planner/world/world.ts';
 import type { Examination, ExaminedMachine } from '#deploy/run/examine.ts';
-import type { ObservedMachine } from '#deploy/world/world.ts';
-import { examined, wellMachine } from '../conditions/examined.ts';
+import { examined, wellMachine } from '../planner/conditions/examined.ts';
 import { atTerminal } from './terminal.ts';
 
 const RUN = { run: 'run 7', actor: 'you', commit: '', since: '' };

@@ -4,7 +4,7 @@ import { PassThrough } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { trustHostKeys } from '#deploy/cli/commands/trust.ts';
 import { Project } from '../../e2e/project.ts';
-import { describeWithSshd, Sshds } from '../ssh/sshd.ts';
+import { describeWithSshd, Sshds } from '../remote/ssh/sshd.ts';
 
 describeWithSshd('trust, where a machine stands behind a bastion', () => {
   let sshds: Sshds;

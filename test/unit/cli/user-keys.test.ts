@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { loadUserKeys } from '#deploy/cli/user-keys.ts';
-import type { Keyring } from '#deploy/ssh/credentials.ts';
+import type { Keyring } from '#deploy/remote/ssh/credentials.ts';
 import { lockedKey } from '../../e2e/locked-key.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 import { SshAgent } from '../../sandbox/ssh-agent.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
-import { timedOutAnswer } from '#deploy/world/liveness.ts';
-import { type FrontendRow, known, type ObservedMachine, unknown } from '#deploy/world/world.ts';
-import { cluster, deployed, emptyMachine, withMachine } from '../plan/worlds.ts';
+import { timedOutAnswer } from '#deploy/planner/world/liveness.ts';
+import { type FrontendRow, known, type ObservedMachine, unknown } from '#deploy/planner/world/world.ts';
+import { cluster, deployed, emptyMachine, withMachine } from '../planner/plan/worlds.ts';
 import { FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
 import { answersWith, BE, desired, diagnosed, FE, first, healthy, type Sickness, worldWith } from './sick.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { causeInLog, diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
-import type { ProbeAnswer } from '#deploy/machine/probe.ts';
-import { readOnlyView } from '#deploy/world/cluster-view.ts';
-import { unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, emptyWorld, silent, withContainer } from '../plan/worlds.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { unknown, type World } from '#deploy/planner/world/world.ts';
+import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
+import { cluster, deployed, emptyWorld, silent, withContainer } from '../planner/plan/worlds.ts';
 
 /** The end of a real FE's log with `edit_log_type = LOCALLY` in fe.conf. */
 const LOG = [

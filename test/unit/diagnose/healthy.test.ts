@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { evidenceOf } from '#deploy/diagnose/evidence.ts';
-import { readOnlyView } from '#deploy/world/cluster-view.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { BEGINNING, STOPPED } from './failed-starts.ts';
 import { HEALTHY_LIFE, HEALTHY_STARTS, healthyStart, RELEASES } from './healthy-starts.ts';
 import { answersWith, BE, desired, FE, type Sickness, worldWith } from './sick.ts';

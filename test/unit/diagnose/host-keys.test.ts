@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { untrustedHostNames } from '#deploy/diagnose/host-keys.ts';
-import { parseKnownHosts } from '#deploy/ssh/known-hosts.ts';
-import { cluster } from '../plan/worlds.ts';
+import { parseKnownHosts } from '#deploy/remote/ssh/known-hosts.ts';
+import { cluster } from '../planner/plan/worlds.ts';
 
 const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBJLpWmIUvpXNlKfVTDjLVTJvWBqb+vDRmUjm3PMmEzX';
 const desired = cluster([{}, {}, { maintenance: true }]);

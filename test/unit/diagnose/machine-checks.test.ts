@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { ConnectResult } from '#deploy/conditions/condition.ts';
 import { evaluatePreflight, preflightQuestions } from '#deploy/diagnose/machine-checks.ts';
-import type { ProbeAnswer } from '#deploy/machine/probe.ts';
-import { makePlan, type Wave } from '#deploy/plan/plan.ts';
-import { known, unknown, type World } from '#deploy/world/world.ts';
-import { good, wellMachine } from '../conditions/examined.ts';
-import { cluster, deployed, emptyWorld, everything, holding, MOVING, stopped } from '../plan/worlds.ts';
+import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
+import { makePlan, type Wave } from '#deploy/planner/plan/plan.ts';
+import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
+import { good, wellMachine } from '../planner/conditions/examined.ts';
+import { cluster, deployed, emptyWorld, everything, holding, MOVING, stopped } from '../planner/plan/worlds.ts';
 
 const desired = cluster([{}, {}, { fe: null }]);
 const compiled = { cluster: desired, files: new Map() };

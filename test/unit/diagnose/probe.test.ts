@@ -4,10 +4,10 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { DeployError } from '#deploy/error.ts';
-import { type ProbeAnswer, type ProbeQuestion, parseProbe, probeCommand } from '#deploy/machine/probe.ts';
+import { DeployError } from '#deploy/base/error.ts';
+import { type ProbeAnswer, type ProbeQuestion, parseProbe, probeCommand } from '#deploy/remote/machine/probe.ts';
 import { processTable } from '../../process-table.ts';
-import { describeOnMachines, Machine, type Shell } from '../machine/machine.ts';
+import { describeOnMachines, Machine, type Shell } from '../remote/machine/machine.ts';
 
 const machines: Machine[] = [];
 const servers: Server[] = [];

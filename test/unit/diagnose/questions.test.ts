@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { diagnosisQuestions, logQuestions } from '#deploy/diagnose/evidence.ts';
-import { unknown } from '#deploy/world/world.ts';
+import { unknown } from '#deploy/planner/world/world.ts';
 import { BE, desired, FE, healthy, worldWith } from './sick.ts';
 
 /** Questions as a person would list them, without the logs. */

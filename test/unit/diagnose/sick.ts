@@ -1,10 +1,17 @@
-import type { ConnectResult } from '#deploy/conditions/condition.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
-import type { ProbeAnswer } from '#deploy/machine/probe.ts';
-import type { BackendRow, Container, FrontendRow, ObservedMachine, World } from '#deploy/world/world.ts';
-import { known, unknown } from '#deploy/world/world.ts';
-import { cluster, deployed, rowsOf, withMachine } from '../plan/worlds.ts';
+import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
+import {
+  type BackendRow,
+  type Container,
+  type FrontendRow,
+  known,
+  type ObservedMachine,
+  unknown,
+  type World,
+} from '#deploy/planner/world/world.ts';
+import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
+import { cluster, deployed, rowsOf, withMachine } from '../planner/plan/worlds.ts';
 
 export const desired = cluster([{}, {}, {}]);
 export const healthy = deployed(desired);

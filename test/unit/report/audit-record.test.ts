@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { known, type World } from '#deploy/planner/world/world.ts';
 import { auditRecord } from '#deploy/report/audit-record.ts';
-import { known, type World } from '#deploy/world/world.ts';
-import { cluster, deployed } from '../plan/worlds.ts';
+import { cluster, deployed } from '../planner/plan/worlds.ts';
 import { report } from './sample.ts';
 
 const declared = cluster([{}, {}, {}]);

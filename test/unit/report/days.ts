@@ -1,20 +1,20 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '#deploy/base/error.ts';
+import { VERBS, type Verb } from '#deploy/base/verbs.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
-import { DeployError } from '#deploy/error.ts';
-import { makePlan } from '#deploy/plan/plan.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { assumedWorld } from '#deploy/planner/review/assumed-world.ts';
+import { confChangesByFile } from '#deploy/planner/review/file-changes.ts';
+import { demotePendingDeviations } from '#deploy/planner/verify/deviation.ts';
+import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { known, unknown, type World } from '#deploy/planner/world/world.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { assumedWorld } from '#deploy/review/assumed-world.ts';
-import { confChangesByFile } from '#deploy/review/file-changes.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { planUndeployedChanges } from '#deploy/run/planning.ts';
 import { withDiagnosedCauses } from '#deploy/run/probe-machines.ts';
 import { unreachedProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
-import { VERBS, type Verb } from '#deploy/verbs.ts';
-import { demotePendingDeviations } from '#deploy/verify/deviation.ts';
-import { verifyCluster } from '#deploy/verify/verify.ts';
-import { known, unknown, type World } from '#deploy/world/world.ts';
-import { stopped, withMachine } from '../plan/worlds.ts';
-import { side } from '../review/sides.ts';
+import { stopped, withMachine } from '../planner/plan/worlds.ts';
+import { side } from '../planner/review/sides.ts';
 
 /** Machines 10.0.0.11, 10.0.0.12 …: the first three have an FE, and all have a BE. */
 const yaml = (machines: number, { version = '4.1.8', more = '' } = {}): string => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { driftIssue, driftIssueMarker } from '#deploy/report/drift-issue.ts';
-import { hostileTexts } from '../review/hostile.ts';
+import { hostileTexts } from '../planner/review/hostile.ts';
 import { hostile, report } from './sample.ts';
 
 const clean = report({ mode: 'drift', outcome: 'converged', steps: [], hosts: [] });

@@ -3,7 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
-import { DeployError } from '#deploy/error.ts';
+import { DeployError } from '#deploy/base/error.ts';
+import { type NodeStatement, nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
 import { auditRecord, auditRecordText } from '#deploy/report/audit-record.ts';
 import { checkAnnotations, checkSummary } from '#deploy/report/check-summary.ts';
 import { problemText } from '#deploy/report/note-log.ts';
@@ -11,8 +12,7 @@ import { liveProgress, plainProgress } from '#deploy/report/progress.ts';
 import { runLog } from '#deploy/report/run-log.ts';
 import { reportJson } from '#deploy/report/run-report.ts';
 import { type Annotation, runAnnotations } from '#deploy/report/workflow-log.ts';
-import { type NodeStatement, nodeStatementText } from '#deploy/starrocks/node-statements.ts';
-import { hostileTexts } from '../review/hostile.ts';
+import { hostileTexts } from '../planner/review/hostile.ts';
 import { hostile } from './sample.ts';
 
 /** Comment, summary and drift issue are looked at where a browser reads them: test/browser. */

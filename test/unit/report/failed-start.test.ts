@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { runScreen } from '#deploy/report/run-screen.ts';
 import { WaitTimer, withNodeDiagnosis } from '#deploy/run/waits.ts';
-import { readOnlyView } from '#deploy/world/cluster-view.ts';
 import { FEW_FILES, WRONG_VALUE } from '../diagnose/failed-starts.ts';
 import { BE, desired, diagnosed, worldWith } from '../diagnose/sick.ts';
 import { report } from './sample.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { makePlan } from '#deploy/plan/plan.ts';
-import { planTimeline } from '#deploy/plan/timeline.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { planTimeline } from '#deploy/planner/plan/timeline.ts';
 import { ganttDrawing, timelineLines } from '#deploy/report/gantt.ts';
-import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../plan/worlds.ts';
+import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../planner/plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
 const changed = cluster([{ be_conf: 'x' }, { fe_conf: 'x' }, {}]);

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
+import type { ClientInterruption, StatementStats } from '#deploy/planner/verify/interruption.ts';
 import { auditRecord, auditRecordText } from '#deploy/report/audit-record.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { runLog } from '#deploy/report/run-log.ts';
-import type { ClientInterruption, StatementStats } from '#deploy/verify/interruption.ts';
 import { report } from './sample.ts';
 
 const none = { count: 0, longest_seconds: 0, leader: null };

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { plainProgress } from '#deploy/report/progress.ts';
 import { runLog } from '#deploy/report/run-log.ts';
 import { escapeWorkflowCommands } from '#deploy/report/workflow-log.ts';
-import { hostileTexts } from '../review/hostile.ts';
+import { hostileTexts } from '../planner/review/hostile.ts';
 import { hostile } from './sample.ts';
 
 const commands = [

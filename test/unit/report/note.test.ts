@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Problem } from '#deploy/error.ts';
+import type { Problem } from '#deploy/base/error.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { mergedProblemNotes, newNote, postponedNotes } from '#deploy/report/note.ts';
 import { noteInLog } from '#deploy/report/note-log.ts';

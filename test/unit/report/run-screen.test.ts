@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Problem } from '#deploy/error.ts';
+import type { Problem } from '#deploy/base/error.ts';
 import { mergeNotes, mergeSentences, problemNote } from '#deploy/report/note.ts';
 import { confirmationQuestion, runScreen } from '#deploy/report/run-screen.ts';
 import { textWidth } from '#deploy/report/terminal-text.ts';

@@ -1,5 +1,5 @@
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { transcript } from '../starrocks/transcript.ts';
+import { transcript } from '../remote/starrocks/transcript.ts';
 
 /** A deploy that changed one BE. */
 export const report = (changes: Partial<RunReport> = {}): RunReport => ({

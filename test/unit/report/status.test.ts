@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { timedOutAnswer } from '#deploy/planner/world/liveness.ts';
+import { unknown, type World } from '#deploy/planner/world/world.ts';
 import { runScreen } from '#deploy/report/run-screen.ts';
-import { timedOutAnswer } from '#deploy/world/liveness.ts';
-import { unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
+import { cluster, deployed, emptyWorld, stopped } from '../planner/plan/worlds.ts';
 import { reportOf, unasked } from './days.ts';
 
 const desired = cluster([{}, {}, {}]);

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import { deflateRawSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { approvalOf } from '#deploy/plan/approval.ts';
-import { makePlan } from '#deploy/plan/plan.ts';
+import { approvalOf } from '#deploy/planner/plan/approval.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { decodeApproval, encodeApproval } from '#deploy/run/approval.ts';
-import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
+import { cluster, emptyWorld, everything } from '../planner/plan/worlds.ts';
 
 const desired = cluster([{}]);
 const approval = approvalOf(desired, makePlan(desired, emptyWorld(desired), everything));

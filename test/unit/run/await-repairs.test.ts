@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { makePlan } from '#deploy/plan/plan.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { buildView, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { waitForTabletRepairs } from '#deploy/run/tablet-waits.ts';
-import { buildView, initialRunMemory } from '#deploy/world/cluster-view.ts';
-import type { World } from '#deploy/world/world.ts';
-import { cluster, deployed, everything, meets, stopped, withRows } from '../plan/worlds.ts';
+import { cluster, deployed, everything, meets, stopped, withRows } from '../planner/plan/worlds.ts';
 
 const three = (fe_conf: string, be_conf: string) => cluster([{}, {}, {}].map(() => ({ fe_conf, be_conf })));
 const torn = (world: World, unhealthy_tablets: number): World =>

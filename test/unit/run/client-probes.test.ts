@@ -1,11 +1,11 @@
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { Operation } from '#deploy/planner/world/operation.ts';
+import { BACKEND_PROBE_SQL } from '#deploy/remote/starrocks/probe-statements.ts';
 import { ClientProbes } from '#deploy/run/client-probes.ts';
 import type { Fleet } from '#deploy/run/contract.ts';
-import { BACKEND_PROBE_SQL } from '#deploy/starrocks/probe-statements.ts';
-import type { Operation } from '#deploy/world/operation.ts';
-import { cluster, deployed } from '../plan/worlds.ts';
-import { type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
+import { cluster, deployed } from '../planner/plan/worlds.ts';
+import { type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';
 
 const [FIRST, SECOND] = ['10.0.0.1', '10.0.0.2'] as const;
 const answers = (sql: string) => (sql.startsWith('SET ') ? 'ok' : [{ 1: '1' }]);

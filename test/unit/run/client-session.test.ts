@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ClientSession } from '#deploy/run/client-session.ts';
-import { type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
+import { type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';
 
 let first: FakeFe;
 let second: FakeFe;

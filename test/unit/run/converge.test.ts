@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { DeployError } from '#deploy/error.ts';
-import { approvalOf } from '#deploy/plan/approval.ts';
-import { makePlan } from '#deploy/plan/plan.ts';
+import { DeployError } from '#deploy/base/error.ts';
+import { approvalOf } from '#deploy/planner/plan/approval.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
+import { type Container, known, unknown, type World } from '#deploy/planner/world/world.ts';
 import type { Fleet, OnProgress } from '#deploy/run/contract.ts';
 import { converge } from '#deploy/run/converge.ts';
-import { afterHeartbeats } from '#deploy/world/cluster-model.ts';
-import { type Operation, operationOutcomes } from '#deploy/world/operation.ts';
-import { type Container, known, unknown, type World } from '#deploy/world/world.ts';
 import {
   becomes,
   cluster,
@@ -20,7 +20,7 @@ import {
   withMachine,
   withRows,
   withUnhealthy,
-} from '../plan/worlds.ts';
+} from '../planner/plan/worlds.ts';
 
 /** Machines that do what the planner's model says operations do. */
 class ModelFleet implements Fleet {

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
-import { cluster } from '../plan/worlds.ts';
-import { describeWithSshd, Sshds } from '../ssh/sshd.ts';
+import { cluster } from '../planner/plan/worlds.ts';
+import { describeWithSshd, Sshds } from '../remote/ssh/sshd.ts';
 import { runOptions } from './run-options.ts';
 
 describeWithSshd('a machine that carries nothing yet', () => {

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { makePlan } from '#deploy/plan/plan.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { buildView } from '#deploy/planner/world/cluster-view.ts';
+import { countJobsInMetrics } from '#deploy/remote/starrocks/running-jobs.ts';
 import { JobWaits } from '#deploy/run/job-waits.ts';
-import { countJobsInMetrics } from '#deploy/starrocks/running-jobs.ts';
-import { buildView } from '#deploy/world/cluster-view.ts';
-import { cluster, deployed, everything, meets } from '../plan/worlds.ts';
+import { cluster, deployed, everything, meets } from '../planner/plan/worlds.ts';
 
 const none = new Map<string, number>();
 const [before, after] = [cluster([{}, {}, {}]), cluster([{ fe_conf: 'x' }, { fe_conf: 'x', be_conf: 'x' }, {}])];

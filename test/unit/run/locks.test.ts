@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type LockOwner, unknown, type World } from '#deploy/planner/world/world.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
 import { type LockableMachines, lockHosts } from '#deploy/run/locks.ts';
-import { type LockOwner, unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, emptyMachine, emptyWorld, withMachine } from '../plan/worlds.ts';
+import { cluster, deployed, emptyMachine, emptyWorld, withMachine } from '../planner/plan/worlds.ts';
 import { problemOf } from '../problem-of.ts';
 
 const owner = (run: string): LockOwner => ({

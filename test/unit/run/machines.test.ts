@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { DeployError } from '#deploy/error.ts';
-import { MachineSessions } from '#deploy/machine/sessions.ts';
+import { DeployError } from '#deploy/base/error.ts';
+import { MachineSessions } from '#deploy/remote/machine/sessions.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
-import { cluster } from '../plan/worlds.ts';
+import { cluster } from '../planner/plan/worlds.ts';
 import { problemOf } from '../problem-of.ts';
 import { runOptions } from './run-options.ts';
 

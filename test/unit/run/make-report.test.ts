@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
+import { DeployError, type Problem } from '#deploy/base/error.ts';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
-import { DeployError, type Problem } from '#deploy/error.ts';
-import { makePlan } from '#deploy/plan/plan.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
+import { known, type World } from '#deploy/planner/world/world.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { failsWorkflowJob, hasChanges, runVerdict } from '#deploy/report/verdict.ts';
 import type { StepRecord } from '#deploy/run/contract.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState, type RunState } from '#deploy/run/run-state.ts';
-import { type Step, stepTitle } from '#deploy/world/step.ts';
-import { known, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, everything, meets, withMachine } from '../plan/worlds.ts';
+import { cluster, deployed, everything, meets, withMachine } from '../planner/plan/worlds.ts';
 import { runOptions } from './run-options.ts';
 
 const changed = { be_conf: 'other' };

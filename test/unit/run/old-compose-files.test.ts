@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { oldComposeFileNotes } from '#deploy/run/make-report.ts';
-import { cluster, deployed } from '../plan/worlds.ts';
+import { cluster, deployed } from '../planner/plan/worlds.ts';
 
 it('a person who hands a cluster over is told which files would start it again', () => {
   const desired = { cluster: cluster([{}, {}, {}]), files: new Map() };

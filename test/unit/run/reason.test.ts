@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Verb } from '#deploy/base/verbs.ts';
 import { encodeApproval } from '#deploy/run/approval.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
-import type { Verb } from '#deploy/verbs.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
-import { three, yaml } from '../review/sides.ts';
+import { three, yaml } from '../planner/review/sides.ts';
 
 let project: Project;
 const { private: privateKey } = keyPair();

@@ -8,14 +8,14 @@ import {
   publishReviewComment,
   reviewPullRequest,
 } from '#deploy/action/review.ts';
-import { DeployError } from '#deploy/error.ts';
+import { DeployError } from '#deploy/base/error.ts';
+import { keyFingerprint } from '#deploy/remote/ssh/known-hosts.ts';
 import { escapeMarkdown } from '#deploy/report/markdown.ts';
-import { keyFingerprint } from '#deploy/ssh/known-hosts.ts';
 import { Project } from '../../e2e/project.ts';
 import { GitHubServer } from '../../github/server.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
-import { gitIn } from '../repository/git-in.ts';
-import { three, yaml } from '../review/sides.ts';
+import { three, yaml } from '../planner/review/sides.ts';
+import { gitIn } from '../remote/repository/git-in.ts';
 
 let project: Project;
 const before = process.cwd();

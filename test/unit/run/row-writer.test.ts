@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { errorHeadline } from '#deploy/remote/starrocks/sql-failure.ts';
+import type { WriteKind } from '#deploy/remote/starrocks/write-check-tables.ts';
 import { dropLeftoverTestRows, RowWriter } from '#deploy/run/row-writer.ts';
-import { errorHeadline } from '#deploy/starrocks/sql-failure.ts';
-import type { WriteKind } from '#deploy/starrocks/write-check-tables.ts';
-import { type Answer, dial, type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
-import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../starrocks/fake-loads.ts';
+import { type Answer, dial, type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';
+import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../remote/starrocks/fake-loads.ts';
 
 const LOAD_PATH = '/api/starrocks_ha_write_check/loaded/_stream_load';
 

@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
-import { newSshCounters } from '#deploy/ssh/counters.ts';
-import { everything } from '../plan/worlds.ts';
+import { everything } from '../planner/plan/worlds.ts';
 
 /** A deploy of the whole cluster from a terminal, without a clone and without a key for any machine. */
 export function runOptions(cluster: ClusterJson, more: Partial<RunOptions> = {}): RunOptions {

@@ -1,15 +1,16 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { MachineSession } from '#deploy/machine/session.ts';
+import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
+import type { Step } from '#deploy/planner/world/step.ts';
+import { unknown, type World } from '#deploy/planner/world/world.ts';
+import type { MachineSession } from '#deploy/remote/machine/session.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import type { Step } from '#deploy/world/step.ts';
-import { unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, meets, withRows } from '../plan/worlds.ts';
+import { cluster, deployed, meets, withRows } from '../planner/plan/worlds.ts';
 import { runOptions } from './run-options.ts';
 
 /** A planner that restarts all FEs together wherever the real one restarts one. */
 vi.resetModules();
-vi.doMock(import('#deploy/plan/next.ts'), async original => {
+vi.doMock(import('#deploy/planner/plan/next.ts'), async original => {
   const real = await original();
   return {
     ...real,
@@ -30,14 +31,14 @@ vi.doMock(import('#deploy/plan/next.ts'), async original => {
 });
 /** As git names them once a leader shows their rows. */
 let inHistory: CompiledHost[] = [];
-vi.doMock(import('#deploy/repository/leaving-hosts.ts'), () => ({
+vi.doMock(import('#deploy/remote/repository/leaving-hosts.ts'), () => ({
   findLeavingHosts: async (_: string, __: ClusterJson, world: World) => (world.cluster.known ? inHistory : []),
 }));
 const { ClusterMachines: Machines } = await import('#deploy/run/fleet.ts');
 const { executeRun } = await import('#deploy/run/run.ts');
 // Other files run in this process, too, and need the real one.
-vi.doUnmock('#deploy/plan/next.ts');
-vi.doUnmock('#deploy/repository/leaving-hosts.ts');
+vi.doUnmock('#deploy/planner/plan/next.ts');
+vi.doUnmock('#deploy/remote/repository/leaving-hosts.ts');
 vi.resetModules();
 
 afterEach(() => {
@@ -50,7 +51,7 @@ const changed = both('x', 'x');
 const met = (was: ClusterJson): World => meets(changed, deployed(was));
 
 const deploy = (doing: (string | null)[] = []): Promise<RunReport> =>
-  executeRun(runOptions(changed, { onProgress: event => void doing.push(event.doing) }));
+  executeRun(runOptions(changed, { onProgress: event => void doing.push(event.doing) }), checkBackupStatus);
 
 /** Every machine gives its lock, and answers as in this world. */
 const lockable = (world: World) =>

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
+import type { WrittenRows } from '#deploy/planner/verify/interruption.ts';
+import type { Operation } from '#deploy/planner/world/operation.ts';
+import type { Step } from '#deploy/planner/world/step.ts';
 import type { ClusterMachines } from '#deploy/run/fleet.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import { type SimulatedClients, startSimulatedClients, stopSimulatedClients } from '#deploy/run/simulate-clients.ts';
-import type { WrittenRows } from '#deploy/verify/interruption.ts';
-import type { Operation } from '#deploy/world/operation.ts';
-import type { Step } from '#deploy/world/step.ts';
-import { cluster, deployed } from '../plan/worlds.ts';
-import { fakeFe } from '../starrocks/fake-fe.ts';
+import { cluster, deployed } from '../planner/plan/worlds.ts';
+import { fakeFe } from '../remote/starrocks/fake-fe.ts';
 
 const none = { count: 0, longest_seconds: 0, leader: null };
 const measured = { probes: 10, failed: {}, reads: none, writes: none };

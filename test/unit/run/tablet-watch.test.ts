@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import type { UnhealthyTablet } from '#deploy/planner/world/unhealthy-tablets.ts';
+import { type Known, known, unknown } from '#deploy/planner/world/world.ts';
 import { TabletWatch } from '#deploy/run/tablet-waits.ts';
-import { readOnlyView } from '#deploy/world/cluster-view.ts';
-import type { UnhealthyTablet } from '#deploy/world/unhealthy-tablets.ts';
-import { type Known, known, unknown } from '#deploy/world/world.ts';
-import { cluster, deployed, meets, plannedSteps, uploaded, withUnhealthy } from '../plan/worlds.ts';
+import { cluster, deployed, meets, plannedSteps, uploaded, withUnhealthy } from '../planner/plan/worlds.ts';
 
 const [one, two, three] = ['10.0.0.1:9050', '10.0.0.2:9050', '10.0.0.3:9050'];
 const declared = (be_conf: string, policy: Partial<ClusterJson> = {}) =>

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { DeployError } from '#deploy/error.ts';
-import { makePlan } from '#deploy/plan/plan.ts';
+import { DeployError } from '#deploy/base/error.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { unknown } from '#deploy/planner/world/world.ts';
 import { unreachedProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
-import { unknown } from '#deploy/world/world.ts';
-import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
+import { cluster, emptyWorld, everything } from '../planner/plan/worlds.ts';
 
 const failure = (code: 'E_HOST_KEY_UNKNOWN' | 'E_UNREACHABLE', host: string): [string, DeployError] => [
   host,

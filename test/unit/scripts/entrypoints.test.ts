@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { uutils, withoutUutils } from '../machine/uutils.ts';
+import { uutils, withoutUutils } from '../remote/machine/uutils.ts';
 import { backends, ContainerRoot, frontends, MASTER, SELF } from './container.ts';
 
 let c: ContainerRoot;

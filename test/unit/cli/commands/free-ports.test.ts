@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { chooseFreePorts } from '#deploy/cli/commands/ports.ts';
-import { cluster } from '../../plan/worlds.ts';
+import { cluster } from '../../planner/plan/worlds.ts';
 
 const desired = cluster([{}, { be: 2 }, { fe: null }]);
 

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { readTakenPorts } from '#deploy/cli/commands/ports.ts';
-import { cluster, Machine, sha256 } from '../../machine/machine.ts';
+import { cluster, Machine, sha256 } from '../../remote/machine/machine.ts';
 
 let machine: Machine;
 let server: Server | undefined;

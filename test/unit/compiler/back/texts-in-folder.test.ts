@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { digestMatchesTexts } from '#compiler/emit/kept-digests.ts';
 import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { serviceTextsInFolder } from '#compiler/emit/service-digest.ts';
-import { nodeServicesOf } from '#deploy/world/placement.ts';
-import { side } from '../../review/sides.ts';
+import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
+import { side } from '../../planner/review/sides.ts';
 
 const yaml = `cluster: analytics
 starrocks: { version: 4.1.8 }

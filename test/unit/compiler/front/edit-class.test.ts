@@ -9,10 +9,10 @@ import {
   type SchemaNode,
   schemaKeys,
 } from '#compiler/schema/keys.ts';
-import { simulateRun } from '#deploy/plan/plan.ts';
-import { assumedWorld } from '#deploy/review/assumed-world.ts';
-import { FULL_DEPLOY } from '#deploy/world/cluster-view.ts';
-import { known, type World } from '#deploy/world/world.ts';
+import { simulateRun } from '#deploy/planner/plan/plan.ts';
+import { assumedWorld } from '#deploy/planner/review/assumed-world.ts';
+import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
+import { known, type World } from '#deploy/planner/world/world.ts';
 import { changeOf, type Edited, edit, editsOf, holdsOnly, named, PLAIN, TRIED } from './edits.ts';
 
 /** What the review of a pull request takes for the world that a deploy meets, once that has staged its files. */

@@ -2,8 +2,8 @@
 import { compile } from '#compiler/compile.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { type EditClass, type EditEffect, type SchemaKey, schemaKeys } from '#compiler/schema/keys.ts';
-import { isProxy } from '#deploy/world/placement.ts';
-import { nodeKey } from '#deploy/world/world.ts';
+import { isProxy } from '#deploy/planner/world/placement.ts';
+import { nodeKey } from '#deploy/planner/world/world.ts';
 
 /** A mapping that only holds other keys: its own edit is the edits of those. */
 export const holdsOnly = ({ types, path }: SchemaKey): boolean =>

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { reviewChange } from '#deploy/review/review.ts';
-import { side, sides, three, yaml } from '../../review/sides.ts';
+import { reviewChange } from '#deploy/planner/review/review.ts';
+import { side, sides, three, yaml } from '../../planner/review/sides.ts';
 
 const DEFAULT = '/opt/starrocks-ha/data/be/storage';
 

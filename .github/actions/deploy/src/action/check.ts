@@ -1,5 +1,5 @@
+import { checkGenerated, type GeneratedCheck } from '../remote/repository/check-generated.ts';
 import { checkAnnotations, checkSummary } from '../report/check-summary.ts';
-import { checkGenerated, type GeneratedCheck } from '../repository/check-generated.ts';
 import { allClustersOfStep, type ClusterFiles, clustersOrChosenOne } from './inputs.ts';
 import { annotateJob, appendJobSummary, failJob, setOutputs } from './job.ts';
 import { ReportFolder } from './report-folder.ts';

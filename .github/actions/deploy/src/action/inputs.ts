@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type ClusterLocation, clusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
-import type { VerbInput } from '../dispatch.ts';
-import { KNOWN_HOSTS_FILE } from '../repository/known-hosts-file.ts';
-import { clusterNamed, repositoryClusters } from '../repository/repository-clusters.ts';
-import { splitList } from '../split-list.ts';
-import type { Verb } from '../verbs.ts';
+import { splitList } from '../base/split-list.ts';
+import type { Verb } from '../base/verbs.ts';
+import type { VerbInput } from '../features/dispatch.ts';
+import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
+import { clusterNamed, repositoryClusters } from '../remote/repository/repository-clusters.ts';
 import { booleanInput, invalidInputError, secretInput, stepInput, wholeNumberInput } from './job.ts';
 
 /** The files of a cluster in the checkout. */

@@ -1,5 +1,5 @@
 import * as core from '@actions/core';
-import { DeployError } from '../error.ts';
+import { DeployError } from '../base/error.ts';
 import { problemText } from '../report/note-log.ts';
 import { type Annotation, escapeWorkflowCommands } from '../report/workflow-log.ts';
 

@@ -2,23 +2,28 @@ import { readFile } from 'node:fs/promises';
 import { type ClusterLocation, declaredClusterName } from '#compiler/command/find-clusters.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
 import { decodeText } from '#compiler/source/decode.ts';
+import { DeployError, type Problem } from '../base/error.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
 import { untrustedHostNames } from '../diagnose/host-keys.ts';
-import { DeployError, type Problem } from '../error.ts';
-import { createGitHubClient, type Env, type GitHub, gitHubApiUrl } from '../github/client.ts';
-import { type CommentUpsertResult, throwOldPlanError, updateComment, upsertComment } from '../github/upsert-comment.ts';
-import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
-import { problemText } from '../report/note-log.ts';
-import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
-import { checkGenerated, readGeneratedTree } from '../repository/check-generated.ts';
+import { createGitHubClient, type Env, type GitHub, gitHubApiUrl } from '../remote/github/client.ts';
+import {
+  type CommentUpsertResult,
+  throwOldPlanError,
+  updateComment,
+  upsertComment,
+} from '../remote/github/upsert-comment.ts';
+import { checkGenerated, readGeneratedTree } from '../remote/repository/check-generated.ts';
 import {
   clustersOfCommit,
   fileTexts,
   readTreeAtCommit,
   reviewAgainstCommit,
   trialMergeBase,
-} from '../repository/compare-commits.ts';
-import { visibleText } from '../safe-text/visible.ts';
-import { parseKnownHosts } from '../ssh/known-hosts.ts';
+} from '../remote/repository/compare-commits.ts';
+import { parseKnownHosts } from '../remote/ssh/known-hosts.ts';
+import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
+import { problemText } from '../report/note-log.ts';
+import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
 import { allClustersOfStep, type ClusterFiles, clustersOrChosenOne, knownHostsInput } from './inputs.ts';
 import {
   annotateJob,

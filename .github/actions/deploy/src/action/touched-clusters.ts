@@ -2,9 +2,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { type ClusterLocation, isClusterFile } from '#compiler/command/find-clusters.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { nullOnDeployError } from '../error.ts';
-import { createGitHubClient, type Env, gitHubApiUrl } from '../github/client.ts';
-import { runProgram } from '../run-program.ts';
+import { nullOnDeployError } from '../base/error.ts';
+import { runProgram } from '../base/run-program.ts';
+import { createGitHubClient, type Env, gitHubApiUrl } from '../remote/github/client.ts';
 
 /**
  * Returns the clusters that the commits since the last successful run of this workflow touch. The work of a run that

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
-import { DeployError } from '../error.ts';
-import { type CommitFile, commitToBranch, lastPullRequest } from '../github/branch.ts';
-import { createGitHubClient, type Env, type GitHub, GitHubError, gitHubApiUrl } from '../github/client.ts';
-import { isFromTemplate, prepareUpdate, workflowPatch } from '../install/repository-update.ts';
+import { DeployError } from '../base/error.ts';
+import { runProgram } from '../base/run-program.ts';
+import { isFromTemplate, prepareUpdate, workflowPatch } from '../features/install/repository-update.ts';
+import { type CommitFile, commitToBranch, lastPullRequest } from '../remote/github/branch.ts';
+import { createGitHubClient, type Env, type GitHub, GitHubError, gitHubApiUrl } from '../remote/github/client.ts';
+import { reviewAgainstCommit } from '../remote/repository/compare-commits.ts';
+import { repositoryClusters } from '../remote/repository/repository-clusters.ts';
 import { updatePullRequestBody, updatePullRequestTitle } from '../report/update-pull-request.ts';
-import { reviewAgainstCommit } from '../repository/compare-commits.ts';
-import { repositoryClusters } from '../repository/repository-clusters.ts';
-import { runProgram } from '../run-program.ts';
 
 const BRANCH = 'starrocks-ha/update';
 

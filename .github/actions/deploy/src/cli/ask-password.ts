@@ -1,13 +1,13 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { DeployError } from '../error.ts';
-import { readDesiredState } from '../repository/desired-state.ts';
-import { secretValue } from '../repository/secrets.ts';
-import { newPasswordVariable } from '../run/change-password.ts';
-import { withNodeStreams } from '../starrocks/cluster-state.ts';
-import { reachableFes } from '../starrocks/leader-session.ts';
-import { isPasswordError, logInToFe } from '../starrocks/login.ts';
-import { VERBS, type Verb } from '../verbs.ts';
-import { ROOT_USER } from '../world/placement.ts';
+import { DeployError } from '../base/error.ts';
+import { VERBS, type Verb } from '../base/verbs.ts';
+import { newPasswordVariable } from '../features/password/change-password.ts';
+import { ROOT_USER } from '../planner/world/placement.ts';
+import { readDesiredState } from '../remote/repository/desired-state.ts';
+import { secretValue } from '../remote/repository/secrets.ts';
+import { withNodeStreams } from '../remote/starrocks/cluster-state.ts';
+import { reachableFes } from '../remote/starrocks/leader-session.ts';
+import { isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
 import { askHidden, canAsk } from './ask.ts';
 import { type ClusterAccessOptions, feRoutesOverSsh, openUserPool } from './cluster-access.ts';
 

@@ -2,14 +2,14 @@
 import { relative, resolve } from 'node:path';
 import type { Command, Option } from 'commander';
 import { type ClusterLocation, clusterLocation, enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
-import { DeployError } from '../error.ts';
-import { KNOWN_HOSTS_FILE } from '../repository/known-hosts-file.ts';
+import { DeployError } from '../base/error.ts';
+import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
 import {
   checkClusterFolderName,
   clusterListText,
   clusterNamed,
   repositoryClusters,
-} from '../repository/repository-clusters.ts';
+} from '../remote/repository/repository-clusters.ts';
 import type { CommandDefinition } from './command.ts';
 
 /** Options for a single cluster only. For example, several JSON texts are not JSON, and `--follow` never ends. */

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { tolerateClosedPipe } from '#compiler/command/command-io.ts';
 import { argumentsWithNpmFlags } from '#compiler/command/npm-flags.ts';
-import { VERSION } from '../version.ts';
+import { VERSION } from '../base/version.ts';
 import { addClusterNameOption, runForClusters } from './choose-clusters.ts';
 import { addCommand, GROUP_HEADINGS, setExitCode } from './command.ts';
 import { COMMANDS } from './command-list.ts';

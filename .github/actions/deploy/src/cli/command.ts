@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { DeployError } from '../error.ts';
+import { DeployError } from '../base/error.ts';
 import { localFileProblem } from '../report/local-file-problem.ts';
 import { problemText } from '../report/note-log.ts';
 

@@ -1,13 +1,13 @@
+import { DeployError } from '../base/error.ts';
 import type { MachineCheck } from '../diagnose/machine-checks.ts';
-import { DeployError } from '../error.ts';
-import { createGitHubClient, type Env, type GitHub, GitHubError } from '../github/client.ts';
+import { createGitHubClient, type Env, type GitHub, GitHubError } from '../remote/github/client.ts';
 import {
   apiUrlOfServer,
   defaultGitHubServer,
   exportTokenCommand,
   isGitHubServer,
   tokenForServer,
-} from '../github/server.ts';
+} from '../remote/github/server.ts';
 import { GITHUB } from '../report/doctor-report.ts';
 
 /** The repository and its settings that the workflows of a cluster use at GitHub. */

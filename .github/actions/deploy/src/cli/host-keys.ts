@@ -1,9 +1,8 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { DeployError } from '../error.ts';
-import { problemText } from '../report/note-log.ts';
-import { readKnownHosts } from '../repository/known-hosts-file.ts';
+import { DeployError } from '../base/error.ts';
+import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
 import {
   type HostKey,
   type KnownHosts,
@@ -13,7 +12,8 @@ import {
   normalizeKnownHosts,
   parseKnownHosts,
   sshHostName,
-} from '../ssh/known-hosts.ts';
+} from '../remote/ssh/known-hosts.ts';
+import { problemText } from '../report/note-log.ts';
 import { askLine, canAsk } from './ask.ts';
 
 export interface SshAddress {

@@ -6,20 +6,20 @@ import { $ } from 'zx/core';
 import { shortIpv6 } from '#compiler/contract/address.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
-import { DeployError } from '../error.ts';
-import type { NewCluster } from '../install/owner-files.ts';
+import { DeployError } from '../base/error.ts';
+import { splitList } from '../base/split-list.ts';
+import type { NewCluster } from '../features/install/owner-files.ts';
 import {
   type NewMachineFacts,
   newMachineCommand,
   parseNewMachine,
   suggestedLoginUser,
-} from '../machine/new-machine.ts';
-import { splitList } from '../split-list.ts';
-import { execOnce } from '../ssh/connection-pool.ts';
-import { newSshCounters } from '../ssh/counters.ts';
-import type { SshCredentials } from '../ssh/credentials.ts';
-import { fetchHostKey } from '../ssh/host-key.ts';
-import type { HostKey } from '../ssh/known-hosts.ts';
+} from '../remote/machine/new-machine.ts';
+import { execOnce } from '../remote/ssh/connection-pool.ts';
+import { newSshCounters } from '../remote/ssh/counters.ts';
+import type { SshCredentials } from '../remote/ssh/credentials.ts';
+import { fetchHostKey } from '../remote/ssh/host-key.ts';
+import type { HostKey } from '../remote/ssh/known-hosts.ts';
 import { askLine, canAsk } from './ask.ts';
 import { type ScannedHostKey, scanAndConfirmHostKeys } from './host-keys.ts';
 import { printNotice } from './output.ts';

@@ -1,7 +1,7 @@
 /** Options that several commands have. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { KNOWN_HOSTS_FILE } from '../repository/known-hosts-file.ts';
-import { splitList } from '../split-list.ts';
+import { splitList } from '../base/split-list.ts';
+import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
 
 /** Refuses an empty value: `--hosts "$HOST"` with an unset variable must not mean all hosts. */
 export function nonEmptyValue(value: string): string {

@@ -1,4 +1,5 @@
-import { runVerb, type VerbInput } from '../dispatch.ts';
+import { VERBS, type Verb } from '../base/verbs.ts';
+import { runVerb, type VerbInput } from '../features/dispatch.ts';
 import { liveProgress, type ProgressView, plainProgress } from '../report/progress.ts';
 import { runLog } from '../report/run-log.ts';
 import { type RunReport, reportJson } from '../report/run-report.ts';
@@ -8,7 +9,6 @@ import { hasChanges, isFailedOutcome, isUnreachedHostProblem, wouldDeployPartly 
 import { encodeApproval } from '../run/approval.ts';
 import { runReason } from '../run/prepare-run.ts';
 import { trackProgress } from '../run/track-progress.ts';
-import { VERBS, type Verb } from '../verbs.ts';
 import { askLine, askYesNo, canAsk, hideDuringQuestions } from './ask.ts';
 import { askNewPassword, askStarRocksPassword } from './ask-password.ts';
 import { hostsInOption } from './cluster-access.ts';

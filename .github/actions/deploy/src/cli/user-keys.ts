@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { DeployError } from '../error.ts';
-import { Keyring, SSH_CONFIG_NOT_READ_HINT, unusableKeysNote } from '../ssh/credentials.ts';
-import { keyTypeOf } from '../ssh/known-hosts.ts';
-import { agentKey, FileKey, isSupportedKey, listAgentKeys } from '../ssh/own-key.ts';
-import { needsPassphrase, publicKeyOf, readPrivateKey } from '../ssh/private-key.ts';
+import { DeployError } from '../base/error.ts';
+import { Keyring, SSH_CONFIG_NOT_READ_HINT, unusableKeysNote } from '../remote/ssh/credentials.ts';
+import { keyTypeOf } from '../remote/ssh/known-hosts.ts';
+import { agentKey, FileKey, isSupportedKey, listAgentKeys } from '../remote/ssh/own-key.ts';
+import { needsPassphrase, publicKeyOf, readPrivateKey } from '../remote/ssh/private-key.ts';
 import { askHidden, canAsk } from './ask.ts';
 
 /** The default file names of ssh-keygen. */

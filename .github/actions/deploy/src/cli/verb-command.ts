@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { VERBS, type Verb } from '../verbs.ts';
+import { VERBS, type Verb } from '../base/verbs.ts';
 import type { CommandDefinition } from './command.ts';
 import { nonEmptyValue, OPTION, timeoutsOption, withReportOptions } from './options.ts';
 import { runInTerminal, type TerminalOptions } from './run-in-terminal.ts';

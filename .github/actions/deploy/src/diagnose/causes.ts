@@ -1,11 +1,11 @@
-import { CLOCK_AGREES } from '../conditions/clock.ts';
-import { type Condition, fixOf, fixText } from '../conditions/condition.ts';
-import { META_DISK_HAS_SPACE, STORAGE_DISKS_HAVE_SPACE } from '../conditions/disks.ts';
-import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../conditions/docker.ts';
-import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../conditions/hardware.ts';
-import { REACHES_OTHER_MACHINES, REVERSE_LOOKUP_ANSWERS } from '../conditions/network.ts';
-import { PORTS_ARE_FREE } from '../conditions/ports.ts';
-import { hasLostData, isContainerRunning, lostFolders, runsWithoutData } from '../world/cluster-view.ts';
+import { CLOCK_AGREES } from '../planner/conditions/clock.ts';
+import { type Condition, fixOf, fixText } from '../planner/conditions/condition.ts';
+import { META_DISK_HAS_SPACE, STORAGE_DISKS_HAVE_SPACE } from '../planner/conditions/disks.ts';
+import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../planner/conditions/docker.ts';
+import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware.ts';
+import { REACHES_OTHER_MACHINES, REVERSE_LOOKUP_ANSWERS } from '../planner/conditions/network.ts';
+import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
+import { hasLostData, isContainerRunning, lostFolders, runsWithoutData } from '../planner/world/cluster-view.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
 import {

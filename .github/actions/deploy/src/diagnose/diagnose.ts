@@ -1,8 +1,9 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../conditions/access.ts';
-import { type Condition, evaluateCondition, fixText, type MachineEvidence } from '../conditions/condition.ts';
-import { DOCKER_WORKS } from '../conditions/docker.ts';
+import { shortenText } from '../base/safe-text/visible.ts';
+import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
+import { type Condition, evaluateCondition, fixText, type MachineEvidence } from '../planner/conditions/condition.ts';
+import { DOCKER_WORKS } from '../planner/conditions/docker.ts';
 import {
   describeBlockedRoute,
   isBlockedConnection,
@@ -11,13 +12,12 @@ import {
   routesBetweenNodes,
   SSH_FORWARDING_FIX,
   SSH_FORWARDS_PORTS,
-} from '../conditions/network.ts';
-import type { ProbeAnswer } from '../machine/probe.ts';
-import { shortenText } from '../safe-text/visible.ts';
-import { type ClusterNode, type ClusterView, neverRan, readOnlyView } from '../world/cluster-view.ts';
-import { rowEndpoint } from '../world/rows.ts';
-import { type UndeclaredRow, undeclaredRows } from '../world/strangers.ts';
-import type { Known, ObservedMachine, World } from '../world/world.ts';
+} from '../planner/conditions/network.ts';
+import { type ClusterNode, type ClusterView, neverRan, readOnlyView } from '../planner/world/cluster-view.ts';
+import { rowEndpoint } from '../planner/world/rows.ts';
+import { type UndeclaredRow, undeclaredRows } from '../planner/world/strangers.ts';
+import type { Known, ObservedMachine, World } from '../planner/world/world.ts';
+import type { ProbeAnswer } from '../remote/machine/probe.ts';
 import { KNOWN_CAUSES } from './causes.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { evidenceOf, type NodeEvidence, unhealthyNodes } from './evidence.ts';

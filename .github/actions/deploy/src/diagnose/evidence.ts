@@ -1,10 +1,9 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { beServiceName } from '#compiler/emit/service-folders.ts';
-import type { ConnectResult, MachineEvidence } from '../conditions/condition.ts';
-import { type Route, routesBetweenNodes, routesTo } from '../conditions/network.ts';
-import type { ProbeAnswer, ProbeQuestion } from '../machine/probe.ts';
-import { shortenText } from '../safe-text/visible.ts';
+import { shortenText } from '../base/safe-text/visible.ts';
+import type { ConnectResult, MachineEvidence } from '../planner/conditions/condition.ts';
+import { type Route, routesBetweenNodes, routesTo } from '../planner/conditions/network.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -12,9 +11,10 @@ import {
   hasLostData,
   isNodeUp,
   readOnlyView,
-} from '../world/cluster-view.ts';
-import { allServicesOf } from '../world/placement.ts';
-import type { World } from '../world/world.ts';
+} from '../planner/world/cluster-view.ts';
+import { allServicesOf } from '../planner/world/placement.ts';
+import type { World } from '../planner/world/world.ts';
+import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/probe.ts';
 import { cleanLogLines, linesAfterLast, linesSinceLastUp } from './logs.ts';
 
 /** Everything that is known about one unhealthy node. */

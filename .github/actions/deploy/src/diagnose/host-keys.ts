@@ -1,5 +1,11 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { indexHashedHosts, type KnownHosts, knownKeysOf, parseKnownHosts, sshHostName } from '../ssh/known-hosts.ts';
+import {
+  indexHashedHosts,
+  type KnownHosts,
+  knownKeysOf,
+  parseKnownHosts,
+  sshHostName,
+} from '../remote/ssh/known-hosts.ts';
 
 /** Reads a known_hosts file for the machines of a cluster. @throws DeployError E_KNOWN_HOSTS with the line */
 export function parseClusterKnownHosts(cluster: ClusterJson, text: string): KnownHosts {

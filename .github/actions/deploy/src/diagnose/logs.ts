@@ -1,4 +1,4 @@
-import { shortenText } from '../safe-text/visible.ts';
+import { shortenText } from '../base/safe-text/visible.ts';
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
 const colours = /\u001b\[[0-9;?]*[ -/]*[@-~]/g;

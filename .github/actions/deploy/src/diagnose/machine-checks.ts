@@ -1,7 +1,8 @@
 import { isNameAddress } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../conditions/access.ts';
-import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
+import type { Problem } from '../base/error.ts';
+import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
+import { MACHINE_CONDITIONS } from '../planner/conditions/all-conditions.ts';
 import {
   type CheckLevel,
   type ConditionResult,
@@ -11,14 +12,13 @@ import {
   type MachineEvidence,
   type MachineTask,
   refusalsOfResults,
-} from '../conditions/condition.ts';
-import { type Route, routesBetweenNodes, routesFromTools } from '../conditions/network.ts';
-import type { Problem } from '../error.ts';
-import type { ProbeAnswer, ProbeQuestion } from '../machine/probe.ts';
-import type { Wave } from '../plan/plan.ts';
-import { hasNoNodes } from '../world/placement.ts';
-import { RESTART_ACTIONS, type StepAction } from '../world/step.ts';
-import { type ObservedMachine, reachedMachines, type World } from '../world/world.ts';
+} from '../planner/conditions/condition.ts';
+import { type Route, routesBetweenNodes, routesFromTools } from '../planner/conditions/network.ts';
+import type { Wave } from '../planner/plan/plan.ts';
+import { hasNoNodes } from '../planner/world/placement.ts';
+import { RESTART_ACTIONS, type StepAction } from '../planner/world/step.ts';
+import { type ObservedMachine, reachedMachines, type World } from '../planner/world/world.ts';
+import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/probe.ts';
 
 /** The result of one check on one machine. */
 export interface MachineCheck {

@@ -1,11 +1,11 @@
 import { hostPort, isNameAddress, shortIpv6 } from '#compiler/contract/address.ts';
-import type { Condition } from '../conditions/condition.ts';
-import { describeFullDisk, formatGigabytes } from '../conditions/disks.ts';
-import { describeBlockedRoute, isBlockedConnection } from '../conditions/network.ts';
-import { type FeNode, isContainerRunning, neverRan } from '../world/cluster-view.ts';
-import { majority } from '../world/gates.ts';
-import { isTimedOutAnswer } from '../world/liveness.ts';
-import { openedPorts } from '../world/placement.ts';
+import type { Condition } from '../planner/conditions/condition.ts';
+import { describeFullDisk, formatGigabytes } from '../planner/conditions/disks.ts';
+import { describeBlockedRoute, isBlockedConnection } from '../planner/conditions/network.ts';
+import { type FeNode, isContainerRunning, neverRan } from '../planner/world/cluster-view.ts';
+import { majority } from '../planner/world/gates.ts';
+import { isTimedOutAnswer } from '../planner/world/liveness.ts';
+import { openedPorts } from '../planner/world/placement.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
 import { exitMayBeTransient, firstLogError, lastMatchingLine } from './logs.ts';
 

@@ -1,5 +1,5 @@
-import { visibleText } from '../safe-text/visible.ts';
-import type { World } from '../world/world.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
+import type { World } from '../planner/world/world.ts';
 import { interruptionText } from './interruption-text.ts';
 import { placedMessage, postponedNotes } from './note.ts';
 import type { AuditRecord, RunReport } from './run-report.ts';

@@ -1,7 +1,7 @@
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import type { FileDifference } from '#compiler/stale/difference.ts';
-import { shortenText, visibleText } from '../safe-text/visible.ts';
+import { shortenText, visibleText } from '../base/safe-text/visible.ts';
 import { codeFence, escapeMarkdown } from './markdown.ts';
 import { newNote } from './note.ts';
 import { noteAsListItem } from './note-markdown.ts';

@@ -1,13 +1,13 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
+import { groupBy } from '../base/group-by.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
+import type { MachineCheck } from '../diagnose/machine-checks.ts';
 import {
   type CheckLevel,
   type ConditionResult,
   type MachineChange,
   shellCommandOfChanges,
-} from '../conditions/condition.ts';
-import type { MachineCheck } from '../diagnose/machine-checks.ts';
-import { groupBy } from '../group-by.ts';
-import { visibleText } from '../safe-text/visible.ts';
+} from '../planner/conditions/condition.ts';
 import { addressRangeText, replaceAddress } from './addresses.ts';
 import { type Note, newNote, noticeNote } from './note.ts';
 import { fitNotes, noteOnScreen } from './note-screen.ts';

@@ -1,5 +1,5 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { groupBy } from '../group-by.ts';
+import { groupBy } from '../base/group-by.ts';
 import { addressCell, withoutAddress } from './addresses.ts';
 import {
   escapeMarkdown,

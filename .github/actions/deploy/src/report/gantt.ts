@@ -1,7 +1,7 @@
 import { shortIpv6 } from '#compiler/contract/address.ts';
-import type { TimelineBar } from '../plan/timeline.ts';
-import { visibleText } from '../safe-text/visible.ts';
-import { stepTitle } from '../world/step.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
+import type { TimelineBar } from '../planner/plan/timeline.ts';
+import { stepTitle } from '../planner/world/step.ts';
 import { PAGE_WIDTH, padToWidth, textWidth } from './terminal-text.ts';
 
 /** A larger drawing is unreadable. */

@@ -4,7 +4,7 @@ import {
   PROBE_STATEMENT_KINDS,
   type ProbeStatementKind,
   type StatementStats,
-} from '../verify/interruption.ts';
+} from '../planner/verify/interruption.ts';
 
 const numberFormat = new Intl.NumberFormat('en-US');
 const listFormat = new Intl.ListFormat('en-GB');

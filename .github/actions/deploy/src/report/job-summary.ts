@@ -1,8 +1,8 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
+import type { Problem } from '../base/error.ts';
+import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
-import type { Problem } from '../error.ts';
-import { groupBy } from '../group-by.ts';
-import type { Deviation } from '../verify/deviation.ts';
+import type { Deviation } from '../planner/verify/deviation.ts';
 import { addressCell } from './addresses.ts';
 import { interruptionText } from './interruption-text.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Problem } from '../error.ts';
+import type { Problem } from '../base/error.ts';
 
 /** Turns an error of the runner's own disk into a problem; null for any other error, which is a bug in this tool. */
 export function localFileProblem(error: unknown): Problem | null {

@@ -1,5 +1,5 @@
-import { groupBy } from '../group-by.ts';
-import { visibleText } from '../safe-text/visible.ts';
+import { groupBy } from '../base/group-by.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
 import { addressRanges } from './addresses.ts';
 import { padToWidth, type TextStyle, textWidth, truncateToWidth, wrapText } from './terminal-text.ts';
 

@@ -1,4 +1,4 @@
-import { shortenText, visibleText } from '../safe-text/visible.ts';
+import { shortenText, visibleText } from '../base/safe-text/visible.ts';
 
 /** A longer text is cut. The JSON report has it in full. */
 const MAX_TEXT_LENGTH = 2000;

@@ -1,5 +1,5 @@
-import type { Problem } from '../error.ts';
-import { visibleText } from '../safe-text/visible.ts';
+import type { Problem } from '../base/error.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
 import { colonPrefix, type Note, placesText, problemNote } from './note.ts';
 import { type ColourMode, SEVERITY_STYLES, styledText } from './terminal-text.ts';
 

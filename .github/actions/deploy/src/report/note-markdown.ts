@@ -1,4 +1,4 @@
-import type { Problem } from '../error.ts';
+import type { Problem } from '../base/error.ts';
 import { codeFence, escapeMarkdown, NO_SECTION, type PageSection } from './markdown.ts';
 import { colonPrefix, type Note, placesText, postponedNotes } from './note.ts';
 

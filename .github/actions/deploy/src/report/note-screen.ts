@@ -1,7 +1,7 @@
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
 import { shortenProblemDetail, withoutLogPrefix } from '../diagnose/logs.ts';
-import { visibleText } from '../safe-text/visible.ts';
 import { type Note, placedMessage } from './note.ts';
 import {
   type ColourMode,

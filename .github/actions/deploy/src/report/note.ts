@@ -1,8 +1,8 @@
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
+import type { Problem } from '../base/error.ts';
+import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
-import type { Problem } from '../error.ts';
-import { groupBy } from '../group-by.ts';
-import type { Deviation, DeviationKind } from '../verify/deviation.ts';
+import type { Deviation, DeviationKind } from '../planner/verify/deviation.ts';
 import { addressRangeText, indexOfAddress, withoutAddress } from './addresses.ts';
 
 /**

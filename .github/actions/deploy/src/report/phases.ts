@@ -1,10 +1,10 @@
 import { compareAddresses } from '#compiler/contract/address.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
-import { groupBy } from '../group-by.ts';
-import type { WaveImpact } from '../plan/impact.ts';
-import { expectedSeconds } from '../plan/timeline.ts';
-import { isTool } from '../world/placement.ts';
-import { type Step, type StepAction, stepTitle } from '../world/step.ts';
+import { groupBy } from '../base/group-by.ts';
+import type { WaveImpact } from '../planner/plan/impact.ts';
+import { expectedSeconds } from '../planner/plan/timeline.ts';
+import { isTool } from '../planner/world/placement.ts';
+import { type Step, type StepAction, stepTitle } from '../planner/world/step.ts';
 import { addressCell } from './addresses.ts';
 import { escapeMarkdown, markdownHeader, markdownRow, NO_SECTION, type PageSection } from './markdown.ts';
 import type { PlannedStep, StepOutcome, StepReport, WaveReport } from './run-report.ts';

@@ -1,10 +1,10 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
-import type { Problem } from '../error.ts';
-import { groupBy } from '../group-by.ts';
-import type { FileChange } from '../review/file-changes.ts';
-import type { HostRow } from '../review/host-rows.ts';
-import type { Review, ReviewedWave } from '../review/review.ts';
-import type { DeploySettingChange } from '../review/setting-changes.ts';
+import type { Problem } from '../base/error.ts';
+import { groupBy } from '../base/group-by.ts';
+import type { FileChange } from '../planner/review/file-changes.ts';
+import type { HostRow } from '../planner/review/host-rows.ts';
+import type { Review, ReviewedWave } from '../planner/review/review.ts';
+import type { DeploySettingChange } from '../planner/review/setting-changes.ts';
 import { addressCell, addressRangeText } from './addresses.ts';
 import { ganttDrawing } from './gantt.ts';
 import {

@@ -1,4 +1,4 @@
-import { visibleText } from '../safe-text/visible.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
 import { type ColourMode, padToWidth, styledText, textWidth, truncateToWidth } from './terminal-text.ts';
 import { durationText } from './verdict.ts';
 

@@ -1,6 +1,6 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
-import { groupBy } from '../group-by.ts';
-import type { ExpectedRowChanges, RowChange } from '../world/rows.ts';
+import { groupBy } from '../base/group-by.ts';
+import type { ExpectedRowChanges, RowChange } from '../planner/world/rows.ts';
 import { addressRangeText } from './addresses.ts';
 import { escapeMarkdown, markdownHeader, markdownRow, NO_SECTION, type PageSection } from './markdown.ts';
 

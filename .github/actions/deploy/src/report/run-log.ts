@@ -1,4 +1,4 @@
-import { visibleText } from '../safe-text/visible.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
 import { timelineLines } from './gantt.ts';
 import { interruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';

@@ -1,13 +1,13 @@
+import type { Problem } from '../base/error.ts';
+import type { Verb } from '../base/verbs.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
-import type { Problem } from '../error.ts';
-import type { Approval } from '../plan/approval.ts';
-import type { WaveImpact } from '../plan/impact.ts';
-import type { TimelineBar } from '../plan/timeline.ts';
-import type { Verb } from '../verbs.ts';
-import type { Deviation } from '../verify/deviation.ts';
-import type { ClientInterruption } from '../verify/interruption.ts';
-import type { ExpectedRowChanges } from '../world/rows.ts';
-import type { Step } from '../world/step.ts';
+import type { Approval } from '../planner/plan/approval.ts';
+import type { WaveImpact } from '../planner/plan/impact.ts';
+import type { TimelineBar } from '../planner/plan/timeline.ts';
+import type { Deviation } from '../planner/verify/deviation.ts';
+import type { ClientInterruption } from '../planner/verify/interruption.ts';
+import type { ExpectedRowChanges } from '../planner/world/rows.ts';
+import type { Step } from '../planner/world/step.ts';
 import type { MachineState } from './machine-table.ts';
 
 /**

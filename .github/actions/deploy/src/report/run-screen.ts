@@ -1,10 +1,10 @@
 import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
+import { VERBS } from '../base/verbs.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import { withoutLogPrefix, withoutNumbers } from '../diagnose/logs.ts';
-import type { WaveImpact } from '../plan/impact.ts';
-import type { Review } from '../review/review.ts';
-import { VERBS } from '../verbs.ts';
-import { roughDuration } from '../verify/time-span.ts';
+import type { WaveImpact } from '../planner/plan/impact.ts';
+import type { Review } from '../planner/review/review.ts';
+import { roughDuration } from '../planner/verify/time-span.ts';
 import { addressRangeText } from './addresses.ts';
 import { interruptionText } from './interruption-text.ts';
 import { type MachineState, machineTable } from './machine-table.ts';

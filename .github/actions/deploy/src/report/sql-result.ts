@@ -1,4 +1,4 @@
-import { visibleJson, visibleLine, visibleText } from '../safe-text/visible.ts';
+import { visibleJson, visibleLine, visibleText } from '../base/safe-text/visible.ts';
 import { nodeTable } from './node-table.ts';
 import { tableBorder, tableLine, tableWidth, textWidth, truncateToWidth } from './terminal-text.ts';
 

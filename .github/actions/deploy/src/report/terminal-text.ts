@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
-import { visibleText } from '../safe-text/visible.ts';
+import { visibleText } from '../base/safe-text/visible.ts';
 
 /** Whether to print colours. The caller decides, because it knows the terminal. */
 export type ColourMode = 'always' | 'never';

@@ -1,4 +1,4 @@
-import type { Review } from '../review/review.ts';
+import type { Review } from '../planner/review/review.ts';
 import { codeFence, escapeMarkdown, GITHUB_TEXT_LIMIT } from './markdown.ts';
 import { planComment } from './plan-comment.ts';
 

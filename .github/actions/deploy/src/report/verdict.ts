@@ -1,8 +1,8 @@
 import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/wording.ts';
+import type { Problem } from '../base/error.ts';
+import { VERBS } from '../base/verbs.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
-import type { Problem } from '../error.ts';
-import { VERBS } from '../verbs.ts';
-import { isLateBackup } from '../verify/backups.ts';
+import { isLateBackup } from '../planner/verify/backups.ts';
 import { addressRangeText, indexOfAddress } from './addresses.ts';
 import { isLeaderUnknown, type MachineState, nodeCounts } from './machine-table.ts';
 import { deviationNote, placesText } from './note.ts';

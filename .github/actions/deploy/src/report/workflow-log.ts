@@ -1,5 +1,5 @@
 import { capitalize } from '#compiler/diagnostics/wording.ts';
-import { shortenText, visibleText } from '../safe-text/visible.ts';
+import { shortenText, visibleText } from '../base/safe-text/visible.ts';
 import { deviationNote, type Note, placesText, postponedNotes, problemNote, warningNote } from './note.ts';
 import type { RunReport } from './run-report.ts';
 

@@ -1,11 +1,11 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { Plan } from '../planner/plan/plan.ts';
+import { buildView, type ClusterView, initialRunMemory, type RunRequest } from '../planner/world/cluster-view.ts';
+import type { Step } from '../planner/world/step.ts';
+import type { World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
-import { buildView, type ClusterView, initialRunMemory, type RunRequest } from '../world/cluster-view.ts';
-import type { Step } from '../world/step.ts';
-import type { World } from '../world/world.ts';
 import type { StepRecord } from './contract.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { ClusterMachines } from './fleet.ts';

@@ -1,7 +1,7 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { DeployError, type Problem } from '../error.ts';
-import type { Approval, ApprovedStep } from '../plan/approval.ts';
-import { stepTitle } from '../world/step.ts';
+import { DeployError, type Problem } from '../base/error.ts';
+import type { Approval, ApprovedStep } from '../planner/plan/approval.ts';
+import { stepTitle } from '../planner/world/step.ts';
 
 /**
  * Packs an approval into one word, for the output `approval` of a plan. As an input it becomes an environment variable,

@@ -1,9 +1,9 @@
-import { type DeployError, makeProblem, nullOnDeployError } from '../error.ts';
-import { historyCommand, parseHistory } from '../machine/history.ts';
+import { type DeployError, makeProblem, nullOnDeployError } from '../base/error.ts';
+import { redactData } from '../base/safe-text/redact.ts';
+import type { World } from '../planner/world/world.ts';
+import { historyCommand, parseHistory } from '../remote/machine/history.ts';
 import { auditRecord } from '../report/audit-record.ts';
 import type { AuditRecord, RunReport } from '../report/run-report.ts';
-import { redactData } from '../safe-text/redact.ts';
-import type { World } from '../world/world.ts';
 import { GRACE_MS, GracePeriod } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import { type ClusterMachines, clusterMachinesAt } from './fleet.ts';

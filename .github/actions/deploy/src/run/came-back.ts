@@ -1,9 +1,9 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { withDeadline } from '../deadline.ts';
-import { DeployError } from '../error.ts';
-import { findRemovedHosts } from '../repository/removed-hosts.ts';
-import { execOnce } from '../ssh/connection-pool.ts';
-import { reachedMachines, type World } from '../world/world.ts';
+import { withDeadline } from '../base/deadline.ts';
+import { DeployError } from '../base/error.ts';
+import { reachedMachines, type World } from '../planner/world/world.ts';
+import { findRemovedHosts } from '../remote/repository/removed-hosts.ts';
+import { execOnce } from '../remote/ssh/connection-pool.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** A phrase in a run's record about a removed machine that the run could not reach. observe.sh searches for it. */

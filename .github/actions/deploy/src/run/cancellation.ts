@@ -1,4 +1,4 @@
-import { makeProblem, type Problem } from '../error.ts';
+import { makeProblem, type Problem } from '../base/error.ts';
 
 /**
  * Limits how long a cancelled run continues. A runner kills the run about ten seconds after cancelling it, and by then

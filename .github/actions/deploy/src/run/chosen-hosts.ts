@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { DeployError } from '../error.ts';
-import { selectsHost } from '../world/cluster-view.ts';
+import { DeployError } from '../base/error.ts';
+import { selectsHost } from '../planner/world/cluster-view.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** @param wanted addresses, or [] for all. @throws DeployError E_UNKNOWN_HOST */

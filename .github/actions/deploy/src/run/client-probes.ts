@@ -1,17 +1,22 @@
-import type { MachineRoute } from '../starrocks/cluster-state.ts';
-import type { ClientEndpoint } from '../starrocks/live-cluster.ts';
-import { isPasswordError, logInToFe } from '../starrocks/login.ts';
-import { BACKEND_PROBE_SQL, FE_PROBE_SQL, FORWARD_TO_LEADER, LEADER_PROBE_SQL } from '../starrocks/probe-statements.ts';
-import { errorHeadline } from '../starrocks/sql-failure.ts';
-import { SqlSession } from '../starrocks/sql-session.ts';
 import {
   type ClientInterruption,
   InterruptionMeter,
   type ProbeKind,
   type ProbeStatementKind,
-} from '../verify/interruption.ts';
-import { type Operation, serviceStoppedBy } from '../world/operation.ts';
-import { isTool } from '../world/placement.ts';
+} from '../planner/verify/interruption.ts';
+import { type Operation, serviceStoppedBy } from '../planner/world/operation.ts';
+import { isTool } from '../planner/world/placement.ts';
+import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
+import type { ClientEndpoint } from '../remote/starrocks/live-cluster.ts';
+import { isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
+import {
+  BACKEND_PROBE_SQL,
+  FE_PROBE_SQL,
+  FORWARD_TO_LEADER,
+  LEADER_PROBE_SQL,
+} from '../remote/starrocks/probe-statements.ts';
+import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
+import { SqlSession } from '../remote/starrocks/sql-session.ts';
 import { type ClientAccess, ClientSession, STATEMENT_INTERVAL_MS } from './client-session.ts';
 import type { Fleet } from './contract.ts';
 

@@ -1,9 +1,9 @@
 import type { Duplex } from 'node:stream';
-import type { SqlConnection } from '../starrocks/client.ts';
-import type { MachineRoute } from '../starrocks/cluster-state.ts';
-import { logInToFe, type SqlAccount } from '../starrocks/login.ts';
-import { connectToAny } from '../starrocks/retry.ts';
-import { SqlSession } from '../starrocks/sql-session.ts';
+import type { SqlConnection } from '../remote/starrocks/client.ts';
+import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
+import { logInToFe, type SqlAccount } from '../remote/starrocks/login.ts';
+import { connectToAny } from '../remote/starrocks/retry.ts';
+import { SqlSession } from '../remote/starrocks/sql-session.ts';
 
 export interface ClientAccess extends SqlAccount {
   readonly frontends: readonly MachineRoute[];

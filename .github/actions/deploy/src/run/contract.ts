@@ -1,10 +1,10 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { Problem } from '../error.ts';
-import type { Approval } from '../plan/approval.ts';
-import type { ClusterView } from '../world/cluster-view.ts';
-import type { Operation } from '../world/operation.ts';
-import type { Step } from '../world/step.ts';
-import type { World } from '../world/world.ts';
+import type { Problem } from '../base/error.ts';
+import type { Approval } from '../planner/plan/approval.ts';
+import type { ClusterView } from '../planner/world/cluster-view.ts';
+import type { Operation } from '../planner/world/operation.ts';
+import type { Step } from '../planner/world/step.ts';
+import type { World } from '../planner/world/world.ts';
 
 /** The machines and nodes to observe again. The cluster's rows are always read. */
 export interface ObservationScope {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { Problem } from '../error.ts';
-import { decideNext } from '../plan/next.ts';
+import type { Problem } from '../base/error.ts';
+import { decideNext } from '../planner/plan/next.ts';
 import {
   allBackends,
   buildView,
@@ -9,9 +9,9 @@ import {
   initialRunMemory,
   type MutableRunMemory,
   type RunRequest,
-} from '../world/cluster-view.ts';
-import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../world/step.ts';
-import { nodeKey, type World } from '../world/world.ts';
+} from '../planner/world/cluster-view.ts';
+import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../planner/world/step.ts';
+import { nodeKey, type World } from '../planner/world/world.ts';
 import { cancelledBefore, GRACE_MS, GracePeriod } from './cancellation.ts';
 import type { Fleet, ObservationScope, RunPolicy, StepRecord } from './contract.ts';
 import { awaitedNodes, CrashLoopDetector, WaitTimer, withNodeDiagnosis } from './waits.ts';

@@ -1,6 +1,6 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '../ssh/shell-text.ts';
+import { shellQuote } from '../base/shell-text.ts';
 import { chosenHosts } from './chosen-hosts.ts';
 
 /**

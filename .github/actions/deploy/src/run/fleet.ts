@@ -1,21 +1,21 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { DeployError, nullOnDeployError } from '../error.ts';
-import { Connections } from '../machine/connections.ts';
-import type { MachineSession } from '../machine/session.ts';
-import { MachineSessions } from '../machine/sessions.ts';
-import type { DesiredState } from '../repository/desired-state.ts';
-import type { Provenance } from '../repository/provenance.ts';
-import type { SshLoginOptions } from '../ssh/login.ts';
-import { hasBePortChanged, LiveCluster } from '../starrocks/live-cluster.ts';
-import { sqlAccountOf } from '../starrocks/login.ts';
-import { volumeSettings } from '../starrocks/storage-volume.ts';
-import { blacklistsMayChange } from '../world/blacklists.ts';
-import { afterSetSettings, type SetSettingsStatement } from '../world/by-sql/settings.ts';
-import type { Operation } from '../world/operation.ts';
-import { placementsOf } from '../world/placement.ts';
-import { hasProcessEndedBetween, withoutEndedProcesses } from '../world/setting-drift.ts';
-import type { SqlStatement } from '../world/sql-operations.ts';
-import { type ClusterRows, known, unknown, type World } from '../world/world.ts';
+import { DeployError, nullOnDeployError } from '../base/error.ts';
+import { blacklistsMayChange } from '../planner/world/blacklists.ts';
+import { afterSetSettings, type SetSettingsStatement } from '../planner/world/by-sql/settings.ts';
+import type { Operation } from '../planner/world/operation.ts';
+import { placementsOf } from '../planner/world/placement.ts';
+import { hasProcessEndedBetween, withoutEndedProcesses } from '../planner/world/setting-drift.ts';
+import type { SqlStatement } from '../planner/world/sql-operations.ts';
+import { type ClusterRows, known, unknown, type World } from '../planner/world/world.ts';
+import { Connections } from '../remote/machine/connections.ts';
+import type { MachineSession } from '../remote/machine/session.ts';
+import { MachineSessions } from '../remote/machine/sessions.ts';
+import type { DesiredState } from '../remote/repository/desired-state.ts';
+import type { Provenance } from '../remote/repository/provenance.ts';
+import type { SshLoginOptions } from '../remote/ssh/login.ts';
+import { hasBePortChanged, LiveCluster } from '../remote/starrocks/live-cluster.ts';
+import { sqlAccountOf } from '../remote/starrocks/login.ts';
+import { volumeSettings } from '../remote/starrocks/storage-volume.ts';
 import type { Fleet, ObservationScope } from './contract.ts';
 
 export interface MachinesOptions {

@@ -1,4 +1,4 @@
-import { DeployError, type Problem } from '../error.ts';
+import { DeployError, type Problem } from '../base/error.ts';
 import { GRACE_MS, GracePeriod } from './cancellation.ts';
 import type { ClusterMachines } from './fleet.ts';
 

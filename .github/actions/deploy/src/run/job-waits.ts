@@ -1,9 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/diagnostics/wording.ts';
-import type { Problem } from '../error.ts';
-import type { RunningJobs } from '../starrocks/running-jobs.ts';
-import { allBackends, allFrontends, type ClusterView, holdsNoTablets, isNodeDown } from '../world/cluster-view.ts';
-import { type Step, stoppedNodes } from '../world/step.ts';
+import type { Problem } from '../base/error.ts';
+import {
+  allBackends,
+  allFrontends,
+  type ClusterView,
+  holdsNoTablets,
+  isNodeDown,
+} from '../planner/world/cluster-view.ts';
+import { type Step, stoppedNodes } from '../planner/world/step.ts';
+import type { RunningJobs } from '../remote/starrocks/running-jobs.ts';
 import type { RunPolicy } from './contract.ts';
 
 interface Options extends Pick<RunPolicy, 'onProgress' | 'signal'> {

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { DeployError, type Problem } from '../error.ts';
-import type { MachineSession } from '../machine/session.ts';
-import type { Plan } from '../plan/plan.ts';
-import { shellQuote } from '../ssh/shell-text.ts';
-import { majority } from '../world/gates.ts';
-import { type Known, known, type LockOwner, type ObservedMachine, type World } from '../world/world.ts';
+import { DeployError, type Problem } from '../base/error.ts';
+import { shellQuote } from '../base/shell-text.ts';
+import type { Plan } from '../planner/plan/plan.ts';
+import { majority } from '../planner/world/gates.ts';
+import { type Known, known, type LockOwner, type ObservedMachine, type World } from '../planner/world/world.ts';
+import type { MachineSession } from '../remote/machine/session.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './fleet.ts';
 import type { RunOptions, RunState } from './run-state.ts';

@@ -1,4 +1,4 @@
-import type { Problem } from '../error.ts';
+import type { Problem } from '../base/error.ts';
 import type { RunOutcome, StepReport } from '../report/run-report.ts';
 
 /** The steps of a task with its own plan, such as a backup or a password change, which does not use the planner. */

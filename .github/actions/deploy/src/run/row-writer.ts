@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { SqlConnection } from '../starrocks/client.ts';
-import { errorHeadline } from '../starrocks/sql-failure.ts';
-import { streamLoad } from '../starrocks/stream-load.ts';
+import type { WrittenRows } from '../planner/verify/interruption.ts';
+import type { SqlConnection } from '../remote/starrocks/client.ts';
+import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
+import { streamLoad } from '../remote/starrocks/stream-load.ts';
 import {
   countWrittenRows,
   hasWriteCheckDatabase,
@@ -11,8 +12,7 @@ import {
   WRITE_KINDS,
   type WriteCheckLayout,
   type WriteKind,
-} from '../starrocks/write-check-tables.ts';
-import type { WrittenRows } from '../verify/interruption.ts';
+} from '../remote/starrocks/write-check-tables.ts';
 import type { ClientProbes } from './client-probes.ts';
 import {
   type ClientAccess,

@@ -1,17 +1,17 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../base/error.ts';
+import type { Verb } from '../base/verbs.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
-import type { Problem } from '../error.ts';
-import type { Approval } from '../plan/approval.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { Approval } from '../planner/plan/approval.ts';
+import type { Plan } from '../planner/plan/plan.ts';
+import type { Deviation } from '../planner/verify/deviation.ts';
+import type { ClientInterruption } from '../planner/verify/interruption.ts';
+import type { RunRequest } from '../planner/world/cluster-view.ts';
+import type { PostponedChange } from '../planner/world/step.ts';
+import type { Known, World } from '../planner/world/world.ts';
+import type { OtherClusterBackups } from '../remote/repository/other-backups.ts';
+import type { LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import type { FetchedLog, RunOutcome, RunReport } from '../report/run-report.ts';
-import type { OtherClusterBackups } from '../repository/other-backups.ts';
-import type { LowReplicaTables } from '../starrocks/survey-types.ts';
-import type { Verb } from '../verbs.ts';
-import type { Deviation } from '../verify/deviation.ts';
-import type { ClientInterruption } from '../verify/interruption.ts';
-import type { RunRequest } from '../world/cluster-view.ts';
-import type { PostponedChange } from '../world/step.ts';
-import type { Known, World } from '../world/world.ts';
 import type { OnProgress, StepRecord } from './contract.ts';
 import type { MachinesOptions } from './fleet.ts';
 

@@ -1,17 +1,16 @@
-import { otherClusterProblems } from '../conditions/access.ts';
-import type { Problem } from '../error.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { Problem } from '../base/error.ts';
+import { redactData } from '../base/safe-text/redact.ts';
+import { VERBS } from '../base/verbs.ts';
+import { otherClusterProblems } from '../planner/conditions/access.ts';
+import type { Plan } from '../planner/plan/plan.ts';
+import { demotePendingDeviations } from '../planner/verify/deviation.ts';
+import { verifyCluster } from '../planner/verify/verify.ts';
+import { failuresAmong } from '../planner/world/step.ts';
+import { nodeKey, type World } from '../planner/world/world.ts';
+import { findRemovedVariables } from '../remote/repository/earlier-settings.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { findRemovedVariables } from '../repository/earlier-settings.ts';
-import { redactData } from '../safe-text/redact.ts';
-import { VERBS } from '../verbs.ts';
-import { demotePendingDeviations } from '../verify/deviation.ts';
-import { verifyCluster } from '../verify/verify.ts';
-import { failuresAmong } from '../world/step.ts';
-import { nodeKey, type World } from '../world/world.ts';
 import { applyPlan, rebalanceAfterFailure } from './apply.ts';
 import { killedRunReport, recordRun } from './audit-records.ts';
-import { checkBackupStatus } from './backup-status.ts';
 import { CANCELLED_WHILE_WAITING } from './cancellation.ts';
 import { enrichWorld, hasLeader, hasNewLeavingHosts, withSettingDrift } from './enrich-world.ts';
 import { ClusterMachines } from './fleet.ts';
@@ -31,16 +30,20 @@ import { newRunState, type RunOptions, type RunState, updateRunState } from './r
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
 import { unreachedProblems, withoutFollowUpProblems } from './unreached-problems.ts';
 
+/** Reads the bucket for a run that changes nothing, and says whether its backups are recent and sound. */
+type CheckBackups = (options: RunOptions, machines: ClusterMachines) => Promise<Pick<RunState, 'advice' | 'findings'>>;
+
 interface Run {
   readonly options: RunOptions;
   readonly machines: ClusterMachines;
   readonly clients: SimulatedClients;
   readonly state: RunState;
   readonly report: () => RunReport;
+  readonly checkBackups: CheckBackups;
 }
 
 /** Runs from the first observation to the report. Problems go into the report; only bugs in this program are thrown. */
-export async function executeRun(options: RunOptions): Promise<RunReport> {
+export async function executeRun(options: RunOptions, checkBackups: CheckBackups): Promise<RunReport> {
   const machines = new ClusterMachines(options);
   const clients: SimulatedClients = {};
   const state = newRunState();
@@ -49,7 +52,7 @@ export async function executeRun(options: RunOptions): Promise<RunReport> {
   try {
     await runWithGracePeriod(
       options.signal,
-      carryOut({ options, machines, clients, state, report }),
+      carryOut({ options, machines, clients, state, report, checkBackups }),
       CANCELLED_WHILE_WAITING,
       fails,
     );
@@ -88,7 +91,7 @@ async function carryOut(run: Run): Promise<void> {
   }
   const found = verified(options, state);
   if (VERBS[mode].kind === 'change') return updateRunState(state, { findings: found });
-  const { advice, findings } = await checkBackupStatus(options, machines);
+  const { advice, findings } = await run.checkBackups(options, machines);
   updateRunState(state, { advice, findings: [...found, ...findings] });
 }
 

@@ -1,8 +1,8 @@
-import { makeProblem, type Problem } from '../error.ts';
-import { sqlAccountOf } from '../starrocks/login.ts';
-import { WRITE_KINDS, writeCheckTable } from '../starrocks/write-check-tables.ts';
-import { type Step, stoppedNodes } from '../world/step.ts';
-import type { World } from '../world/world.ts';
+import { makeProblem, type Problem } from '../base/error.ts';
+import { type Step, stoppedNodes } from '../planner/world/step.ts';
+import type { World } from '../planner/world/world.ts';
+import { sqlAccountOf } from '../remote/starrocks/login.ts';
+import { WRITE_KINDS, writeCheckTable } from '../remote/starrocks/write-check-tables.ts';
 import { GRACE_MS, GracePeriod } from './cancellation.ts';
 import { ClientProbes } from './client-probes.ts';
 import type { Fleet } from './contract.ts';

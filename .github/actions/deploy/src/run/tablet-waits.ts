@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
-import type { Problem } from '../error.ts';
-import { groupBy } from '../group-by.ts';
-import { countTabletTargets } from '../world/cluster-model.ts';
-import { buildView, type ClusterView, initialRunMemory, isComputeNode } from '../world/cluster-view.ts';
-import { type Step, stoppedNodes } from '../world/step.ts';
-import { tabletsLosingMajority, type UnhealthyTablet } from '../world/unhealthy-tablets.ts';
-import { type Known, unknown, type World } from '../world/world.ts';
+import type { Problem } from '../base/error.ts';
+import { groupBy } from '../base/group-by.ts';
+import { countTabletTargets } from '../planner/world/cluster-model.ts';
+import { buildView, type ClusterView, initialRunMemory, isComputeNode } from '../planner/world/cluster-view.ts';
+import { type Step, stoppedNodes } from '../planner/world/step.ts';
+import { tabletsLosingMajority, type UnhealthyTablet } from '../planner/world/unhealthy-tablets.ts';
+import { type Known, unknown, type World } from '../planner/world/world.ts';
 import type { RunPolicy } from './contract.ts';
 
 interface Options extends Pick<RunPolicy, 'onProgress'> {

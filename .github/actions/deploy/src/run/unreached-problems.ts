@@ -1,4 +1,4 @@
-import type { DeployError, Problem } from '../error.ts';
+import type { DeployError, Problem } from '../base/error.ts';
 
 /**
  * Returns why machines could not be observed, with several unknown host keys as one problem.

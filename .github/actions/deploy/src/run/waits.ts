@@ -1,11 +1,11 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../base/error.ts';
 import { causeInLog } from '../diagnose/diagnose.ts';
 import { exitMayBeTransient, LOG_EXCERPT_MARKER, logExcerpt } from '../diagnose/logs.ts';
-import type { Problem } from '../error.ts';
-import type { ClusterNode, ClusterView } from '../world/cluster-view.ts';
-import { isTool } from '../world/placement.ts';
-import type { PlannerDecision } from '../world/step.ts';
-import type { World } from '../world/world.ts';
+import type { ClusterNode, ClusterView } from '../planner/world/cluster-view.ts';
+import { isTool } from '../planner/world/placement.ts';
+import type { PlannerDecision } from '../planner/world/step.ts';
+import type { World } from '../planner/world/world.ts';
 import type { Fleet } from './contract.ts';
 
 /** The interval at which machines are observed during a wait. */

@@ -1,10 +1,10 @@
-import { DeployError, type Problem } from '../error.ts';
-import { unapprovedSteps } from '../plan/approval.ts';
-import { whyStepMustNotStart } from '../plan/refuse-step.ts';
-import { type ClusterView, type MutableRunMemory, rowStartTime } from '../world/cluster-view.ts';
-import { isRepeatable, type Operation, operationText, rememberOperation } from '../world/operation.ts';
-import { type Step, stepTitle } from '../world/step.ts';
-import { nodeKey } from '../world/world.ts';
+import { DeployError, type Problem } from '../base/error.ts';
+import { unapprovedSteps } from '../planner/plan/approval.ts';
+import { whyStepMustNotStart } from '../planner/plan/refuse-step.ts';
+import { type ClusterView, type MutableRunMemory, rowStartTime } from '../planner/world/cluster-view.ts';
+import { isRepeatable, type Operation, operationText, rememberOperation } from '../planner/world/operation.ts';
+import { type Step, stepTitle } from '../planner/world/step.ts';
+import { nodeKey } from '../planner/world/world.ts';
 import { notApprovedProblem } from './approval.ts';
 import { cancelledBefore, GRACE_MS, GracePeriod } from './cancellation.ts';
 import type { Fleet, RunPolicy, StepRecord, StepRecordOutcome } from './contract.ts';

@@ -1,7 +1,7 @@
 import { Option } from 'commander';
-import { backupMetricRules } from '../../backup/backup-metrics.ts';
-import { backupListText, listBackups } from '../../backup/list-backups.ts';
-import { readDesiredState } from '../../repository/desired-state.ts';
+import { backupMetricRules } from '../../features/backup/backup-metrics.ts';
+import { backupListText, listBackups } from '../../features/backup/list-backups.ts';
+import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
 import { runInTerminal, type TerminalOptions, verbInputFromOptions } from '../run-in-terminal.ts';
 import { verbCommand } from '../verb-command.ts';

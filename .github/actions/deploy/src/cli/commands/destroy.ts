@@ -1,4 +1,4 @@
-import { readDesiredState } from '../../repository/desired-state.ts';
+import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { destroyCommands } from '../../run/destroy-commands.ts';
 import { hostsInOption } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';

@@ -3,11 +3,18 @@ import { $ } from 'zx/core';
 import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { patchAdvice } from '#compiler/releases/upgrade-path.ts';
-import type { CheckLevel } from '../../conditions/condition.ts';
+import { DeployError } from '../../base/error.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { type MachineCheck, toMachineCheck } from '../../diagnose/machine-checks.ts';
-import { DeployError } from '../../error.ts';
-import { gitUrlHost, gitUrlRepository } from '../../github/server.ts';
+import type { CheckLevel } from '../../planner/conditions/condition.ts';
+import { describeDataFolders } from '../../planner/review/headline.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import { gitUrlHost, gitUrlRepository } from '../../remote/github/server.ts';
+import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
+import { readDesiredState } from '../../remote/repository/desired-state.ts';
+import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
+import { secretValue } from '../../remote/repository/secrets.ts';
+import { describeKeys } from '../../remote/ssh/credentials.ts';
 import {
   checksSummary,
   type DoctorCheck,
@@ -18,15 +25,8 @@ import {
   passedCheckLines,
 } from '../../report/doctor-report.ts';
 import { wrapText } from '../../report/terminal-text.ts';
-import { assertGeneratedIsFresh } from '../../repository/check-generated.ts';
-import { readDesiredState } from '../../repository/desired-state.ts';
-import { readKnownHosts } from '../../repository/known-hosts-file.ts';
-import { secretValue } from '../../repository/secrets.ts';
-import { describeDataFolders } from '../../review/headline.ts';
 import { type Examination, MachineExaminer } from '../../run/examine.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
-import { describeKeys } from '../../ssh/credentials.ts';
-import { ROOT_USER } from '../../world/placement.ts';
 import type { CommandDefinition } from '../command.ts';
 import { checkGitHubSettings, gitHubSetupSteps } from '../github-settings.ts';
 import { withReportOptions } from '../options.ts';

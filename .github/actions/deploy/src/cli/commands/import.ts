@@ -9,10 +9,10 @@ import {
 } from '#compiler/command/import-command.ts';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
-import { DeployError } from '../../error.ts';
-import { importRunningCluster } from '../../look/cluster-yaml.ts';
-import { fetchHostKey } from '../../ssh/host-key.ts';
-import { type KnownHosts, knownKeysOf } from '../../ssh/known-hosts.ts';
+import { DeployError } from '../../base/error.ts';
+import { importRunningCluster } from '../../features/look/cluster-yaml.ts';
+import { fetchHostKey } from '../../remote/ssh/host-key.ts';
+import { type KnownHosts, knownKeysOf } from '../../remote/ssh/known-hosts.ts';
 import { canAsk } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys, readProjectAndUserKnownHosts, scanAndConfirmHostKeys } from '../host-keys.ts';

@@ -12,21 +12,21 @@ import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { decodeText } from '#compiler/source/decode.ts';
-import { DeployError } from '../../error.ts';
-import { newClusterYaml, ownerFiles, vsCodeFiles } from '../../install/owner-files.ts';
-import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from '../../install/program-files.ts';
-import { readBytesIfExists } from '../../install/read-if-exists.ts';
-import type { TextsByPath } from '../../install/release.ts';
-import { NO_ORIGIN_HINT } from '../../install/repository-update.ts';
-import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../install/running-program.ts';
-import { KNOWN_HOSTS_FILE } from '../../repository/known-hosts-file.ts';
+import { DeployError } from '../../base/error.ts';
+import { visibleText } from '../../base/safe-text/visible.ts';
+import { shellQuote } from '../../base/shell-text.ts';
+import { newClusterYaml, ownerFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
+import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from '../../features/install/program-files.ts';
+import { readBytesIfExists } from '../../features/install/read-if-exists.ts';
+import type { TextsByPath } from '../../features/install/release.ts';
+import { NO_ORIGIN_HINT } from '../../features/install/repository-update.ts';
+import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../features/install/running-program.ts';
+import { KNOWN_HOSTS_FILE } from '../../remote/repository/known-hosts-file.ts';
 import {
   checkClusterFolderName,
   checkClusterNamesDistinct,
   repositoryClusters,
-} from '../../repository/repository-clusters.ts';
-import { visibleText } from '../../safe-text/visible.ts';
-import { shellQuote } from '../../ssh/shell-text.ts';
+} from '../../remote/repository/repository-clusters.ts';
 import { confirmWriting } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys } from '../host-keys.ts';

@@ -3,20 +3,20 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
-import { DeployError } from '../../error.ts';
-import { runAttached, stopAttached } from '../../machine/attached.ts';
-import followScript from '../../machine/follow.sh';
-import { inventoryMachines } from '../../machine/inventory.ts';
+import { DeployError } from '../../base/error.ts';
+import { createRedactor } from '../../base/safe-text/redact.ts';
+import { visibleLine, visibleText } from '../../base/safe-text/visible.ts';
+import { minifyScript, shellQuote } from '../../base/shell-text.ts';
+import { allServicesOf } from '../../planner/world/placement.ts';
+import { runAttached, stopAttached } from '../../remote/machine/attached.ts';
+import followScript from '../../remote/machine/follow.sh';
+import { inventoryMachines } from '../../remote/machine/inventory.ts';
+import { readDesiredState } from '../../remote/repository/desired-state.ts';
+import { maskedValues } from '../../remote/repository/secrets.ts';
+import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { problemText } from '../../report/note-log.ts';
 import { reportJson } from '../../report/run-report.ts';
 import { runVerdict } from '../../report/verdict.ts';
-import { readDesiredState } from '../../repository/desired-state.ts';
-import { maskedValues } from '../../repository/secrets.ts';
-import { createRedactor } from '../../safe-text/redact.ts';
-import { visibleLine, visibleText } from '../../safe-text/visible.ts';
-import type { ConnectionPool } from '../../ssh/connection-pool.ts';
-import { minifyScript, shellQuote } from '../../ssh/shell-text.ts';
-import { allServicesOf } from '../../world/placement.ts';
 import {
   type ClusterAccessOptions,
   findTargetMachines,

@@ -7,22 +7,22 @@ import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { decodeText } from '#compiler/source/decode.ts';
-import { DeployError } from '../../error.ts';
-import { type Migration, planMigration } from '../../install/migration.ts';
-import { ownerFiles, vsCodeFiles } from '../../install/owner-files.ts';
-import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from '../../install/program-files.ts';
-import { readBytesIfExists } from '../../install/read-if-exists.ts';
-import type { TextsByPath } from '../../install/release.ts';
+import { DeployError } from '../../base/error.ts';
+import { visibleText } from '../../base/safe-text/visible.ts';
+import { type Migration, planMigration } from '../../features/install/migration.ts';
+import { ownerFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
+import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from '../../features/install/program-files.ts';
+import { readBytesIfExists } from '../../features/install/read-if-exists.ts';
+import type { TextsByPath } from '../../features/install/release.ts';
 import {
   compileWithProgram,
   isFromTemplate,
   NO_ORIGIN_HINT,
   reviewWithProgram,
   workflowPatch,
-} from '../../install/repository-update.ts';
-import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../install/running-program.ts';
-import { type TemplateCommit, templateFiles } from '../../install/template.ts';
-import { visibleText } from '../../safe-text/visible.ts';
+} from '../../features/install/repository-update.ts';
+import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../features/install/running-program.ts';
+import { type TemplateCommit, templateFiles } from '../../features/install/template.ts';
 import { confirmWriting } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { printLine } from '../output.ts';

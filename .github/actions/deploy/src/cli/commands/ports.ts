@@ -2,30 +2,23 @@ import { readFile } from 'node:fs/promises';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { compile } from '#compiler/compile.ts';
-import type {
-  BeIndex,
-  BePorts,
-  BeService,
-  ClusterJson,
-  CompiledHost,
-  FePorts,
-  FeService,
-} from '#compiler/contract/cluster-json.ts';
+import type { BeIndex, BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { formatUnchecked } from '#compiler/forms/format.ts';
 import { beLabel, isEphemeralPort } from '#compiler/ports/names.ts';
 import { rewritePorts, type WantedPorts } from '#compiler/ports/rewrite.ts';
+import type { BePorts, FePorts } from '#compiler/schema/cluster-yaml.ts';
 import { decodeText } from '#compiler/source/decode.ts';
-import { evaluateCondition, refusalsOfResults } from '../../conditions/condition.ts';
-import { isUndeployedMachine, PORTS_ARE_FREE } from '../../conditions/ports.ts';
-import { DeployError, type Problem } from '../../error.ts';
-import { observeCommand, parseObservation } from '../../machine/observation.ts';
-import { listenerBlocksAddress } from '../../machine/processes.ts';
+import { DeployError, type Problem } from '../../base/error.ts';
+import { evaluateCondition, refusalsOfResults } from '../../planner/conditions/condition.ts';
+import { isUndeployedMachine, PORTS_ARE_FREE } from '../../planner/conditions/ports.ts';
+import { openedPorts } from '../../planner/world/placement.ts';
+import { observeCommand, parseObservation } from '../../remote/machine/observation.ts';
+import { listenerBlocksAddress } from '../../remote/machine/processes.ts';
+import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
+import { readDesiredState } from '../../remote/repository/desired-state.ts';
+import type { SshConnection } from '../../remote/ssh/connection.ts';
 import { problemText } from '../../report/note-log.ts';
-import { assertGeneratedIsFresh } from '../../repository/check-generated.ts';
-import { readDesiredState } from '../../repository/desired-state.ts';
-import type { SshConnection } from '../../ssh/connection.ts';
-import { openedPorts } from '../../world/placement.ts';
 import { openUserPool } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { OPTION } from '../options.ts';

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
-import { backupContentsText, listBackups } from '../../backup/list-backups.ts';
-import { DeployError } from '../../error.ts';
+import { DeployError } from '../../base/error.ts';
+import { backupContentsText, listBackups } from '../../features/backup/list-backups.ts';
 import { canAsk } from '../ask.ts';
 import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
 import {

@@ -1,6 +1,6 @@
+import { runProgram } from '../../base/run-program.ts';
+import { reviewAgainstCommit } from '../../remote/repository/compare-commits.ts';
 import { reviewScreen } from '../../report/run-screen.ts';
-import { reviewAgainstCommit } from '../../repository/compare-commits.ts';
-import { runProgram } from '../../run-program.ts';
 import type { CommandDefinition } from '../command.ts';
 import { OPTION } from '../options.ts';
 import { terminalColour } from '../run-in-terminal.ts';

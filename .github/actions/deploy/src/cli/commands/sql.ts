@@ -3,17 +3,17 @@ import { buffer } from 'node:stream/consumers';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { encodingOf } from '#compiler/source/decode.ts';
 import { lineNumberAt } from '#compiler/source/span.ts';
-import { DeployError } from '../../error.ts';
+import { DeployError } from '../../base/error.ts';
+import { visibleLine } from '../../base/safe-text/visible.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import { readDesiredState } from '../../remote/repository/desired-state.ts';
+import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
+import { dialTcp } from '../../remote/ssh/dial.ts';
+import { type SqlValue, StatementError } from '../../remote/starrocks/client.ts';
+import { type FeRoutes, LeaderSession } from '../../remote/starrocks/leader-session.ts';
+import { findUnclosedPart, splitStatements, type TypedStatement } from '../../remote/starrocks/split-statements.ts';
 import { problemText } from '../../report/note-log.ts';
 import { jsonRowFormatter, resultTable, tabSeparatedLine, verticalTable } from '../../report/sql-result.ts';
-import { readDesiredState } from '../../repository/desired-state.ts';
-import { visibleLine } from '../../safe-text/visible.ts';
-import type { ConnectionPool } from '../../ssh/connection-pool.ts';
-import { dialTcp } from '../../ssh/dial.ts';
-import { type SqlValue, StatementError } from '../../starrocks/client.ts';
-import { type FeRoutes, LeaderSession } from '../../starrocks/leader-session.ts';
-import { findUnclosedPart, splitStatements, type TypedStatement } from '../../starrocks/split-statements.ts';
-import { ROOT_USER } from '../../world/placement.ts';
 import {
   type ClusterAccessOptions,
   feRoutesOverSsh,

@@ -1,12 +1,12 @@
-import { PROGRAM_PATH } from '../../install/program-files.ts';
+import { visibleText } from '../../base/safe-text/visible.ts';
+import { PROGRAM_PATH } from '../../features/install/program-files.ts';
 import {
   type PreparedUpdate,
   prepareUpdate,
   reviewWithProgram,
   workflowPatch,
-} from '../../install/repository-update.ts';
-import { releaseForUpdate } from '../../install/running-program.ts';
-import { visibleText } from '../../safe-text/visible.ts';
+} from '../../features/install/repository-update.ts';
+import { releaseForUpdate } from '../../features/install/running-program.ts';
 import { confirmWriting } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { printLine } from '../output.ts';

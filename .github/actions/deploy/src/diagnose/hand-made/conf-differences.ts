@@ -1,0 +1,192 @@
+import { isIpv6, isNameAddress, shortIpv6 } from '#compiler/contract/address.ts';
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { RESTART_TUNING } from '#compiler/emit/conf.ts';
+import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
+import { isFeDefault } from '#compiler/releases/fe-default.ts';
+import { settingDefault } from '#compiler/releases/live-settings.ts';
+import { holdsSecret, secretProperties } from '#compiler/rules/secret-detection.ts';
+import { heapMib, javaOptionsOf, parseCompiledConf, parseHandWrittenConf } from '../../planner/world/conf-values.ts';
+import { isComputeService, nodeServicesOf } from '../../planner/world/placement.ts';
+import { type HandMadeContainer, known, type World } from '../../planner/world/world.ts';
+import type { DesiredState } from '../../remote/repository/desired-state.ts';
+import { containerDifferences, spillFolderDifference } from './container-differences.ts';
+
+/**
+ * This tool decides where logs go and how they roll. A difference there must not keep anybody from adopting a cluster.
+ */
+const IGNORED_KEY =
+  /^(sys_log_|audit_log_|internal_log_|big_query_log_|dump_log_|profile_log_|log_roll_|LOG_DIR|DATE|JAVA_OPTS|JAVA_HOME)/;
+
+/** How long an FE keeps its logs: if the user has set this, the new container must not delete them sooner. */
+const LOG_RETENTION_KEY = /_log_(delete_age|roll_num|roll_interval)$|^(profile_)?log_roll_size_mb$/;
+
+/** A container path, which says little without the mounts. */
+const SPILL_KEY = 'spill_local_storage_dir';
+
+/** Options such as the garbage collector and the JVM's log. Replacing them with ours does no harm. */
+const HARMLESS_JVM_OPTION = /^-(Xm[ns]|Xss|Xlog|XX:(\+Use\w+GC$|ErrorFile=)|Dlog4j2\.formatMsgNoLookups=)/;
+
+/**
+ * Compares the conf of hand-made containers with the compiled one, value by value, with variables filled in, and the
+ * settings of the containers themselves.
+ */
+export function withConfDifferences(desired: DesiredState, world: World): World {
+  const backends = desired.cluster.hosts.flatMap(({ be }) => be.filter(one => !isComputeService(one))).length;
+  const hosts = Object.entries(world.hosts).map(([address, answer]) => {
+    if (!answer.known || answer.value.by_hand.length === 0) return [address, answer] as const;
+    const files = desired.files.get(address) ?? new Map<string, Buffer>();
+    const by_hand = answer.value.by_hand.map(hand => ({
+      ...hand,
+      conf_differs: [
+        ...confDifferences(hand, files, { release: desired.cluster.version, address, backends }),
+        ...containerDifferences(hand, composeOf(files), secretNames(desired, address, hand.service)),
+      ],
+    }));
+    return [address, known({ ...answer.value, by_hand })] as const;
+  });
+  return { ...world, hosts: Object.fromEntries(hosts) };
+}
+
+/** Names of the variables that the next container gets from the run. */
+const secretNames = ({ cluster }: DesiredState, address: string, name: string): readonly string[] =>
+  cluster.hosts
+    .filter(host => host.address === address)
+    .flatMap(nodeServicesOf)
+    .flatMap(service => (service.name === name ? Object.keys(service.secrets ?? {}) : []));
+
+const composeOf = (files: ReadonlyMap<string, Buffer>): string =>
+  files.get('docker-compose.yml')?.toString('utf8') ?? '';
+
+function confDifferences(
+  hand: HandMadeContainer,
+  files: ReadonlyMap<string, Buffer>,
+  place: Omit<SettingContext, 'kind'>,
+): string[] {
+  const service = hand.service as ServiceName;
+  const name = service.replace('starrocks-', '');
+  const kind = name.startsWith('fe') ? 'fe' : 'be';
+  const text = files.get(`conf/${name}/${name.replace(/-\d+$/, '')}.conf`)?.toString('utf8');
+  if (text === undefined) return [];
+  if (hand.conf === null) return [`its ${kind}.conf could not be read`];
+  const env = parseCompiledConf(files.get(`${service}.env`)?.toString('utf8') ?? '', {});
+  const wanted = parseCompiledConf(text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...Object.fromEntries(env) });
+  const found = parseHandWrittenConf(kind, hand.conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
+  const kept = (key: string): boolean => kind === 'fe' && LOG_RETENTION_KEY.test(key) && found.has(key);
+  const ours = (key: string): boolean => (IGNORED_KEY.test(key) && !kept(key)) || key === SPILL_KEY;
+  const spill = found.get(SPILL_KEY) ?? '';
+  const names = new Set([...wanted.keys(), ...found.keys()].filter(key => !ours(key)));
+  const values = [...names]
+    .filter(key => !isEquivalentSetting(key, found.get(key), wanted.get(key), { kind, ...place }))
+    .filter(key => !(found.has(key) && isSecretPlaceholder(wanted.get(key))))
+    .map(key => `${kind}.conf: ${key} is ${maskedValue(key, found)} instead of ${maskedValue(key, wanted)}`);
+  return [
+    ...values,
+    ...(spill === wanted.get(SPILL_KEY) ? [] : spillFolderDifference(hand, composeOf(files), spill)),
+    ...(kind === 'fe' ? heapDifference(heapMib(wanted), heapMib(found)) : []),
+    ...lostOptionsDifference(kind, extraJvmOptions(kind, wanted, found)),
+  ];
+}
+
+/** Only the next deploy has the values of `fe_secrets` and `be_secrets`. */
+const isSecretPlaceholder = (value = ''): boolean => value.startsWith('${SECRET_');
+
+/** Hides secrets, because more people read reports than the conf files on the machines. */
+const maskedValue = (key: string, conf: ReadonlyMap<string, string>): string =>
+  conf.has(key) && holdsSecret(key, conf.get(key) ?? '') ? 'a secret' : (conf.get(key) ?? 'unset');
+
+/**
+ * Returns the JVM options that only the found conf has, such as those of Kerberos, agents and opened packages. Leaves out
+ * the heap of an FE, and options that can be dropped without harm.
+ */
+export function extraJvmOptions(
+  kind: 'fe' | 'be',
+  wanted: ReadonlyMap<string, string>,
+  found: ReadonlyMap<string, string>,
+): string[] {
+  const ours = javaOptions(wanted);
+  const told = (option: string): boolean =>
+    !HARMLESS_JVM_OPTION.test(option) && !(kind === 'fe' && option.startsWith('-Xmx'));
+  return javaOptions(found).filter(option => !ours.includes(option) && told(option));
+}
+
+function lostOptionsDifference(kind: 'fe' | 'be', lost: readonly string[]): string[] {
+  if (lost.length === 0) return [];
+  const masked = lost.map(option => (secretProperties(option).length > 0 ? option.replace(/=.*/, '=***') : option));
+  return [`${kind}.conf: the JVM would lose ${masked.join(' ')}; keep it with \`${kind}_java_options\``];
+}
+
+const javaOptions = (conf: ReadonlyMap<string, string>): string[] =>
+  javaOptionsOf(conf)
+    .split(/[\s"']+/)
+    .filter(option => /^--?[a-z]/i.test(option));
+
+/** The next restart would use our heap size, which may not fit beside what else runs there. */
+const heapDifference = (wanted: number, found: number): string[] =>
+  wanted === found ? [] : [`fe.conf: the heap (-Xmx) is ${found} MiB instead of ${wanted} MiB`];
+
+/** The node whose setting is compared, and its cluster. */
+interface SettingContext {
+  readonly kind: 'fe' | 'be';
+  readonly release: string;
+  readonly address: string;
+  /** Number of BEs in the cluster. */
+  readonly backends: number;
+}
+
+/** Defaults of the keys that the compiler writes into be.conf (config.h). */
+const BE_DEFAULTS: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(bePortNames.map(name => [name, String(defaultPort(name))])),
+  mem_limit: '90%',
+};
+
+const RESTART_SETTINGS = new Map<string, string>(Object.entries(RESTART_TUNING));
+
+/** Paths in a container say nothing without its mounts: the folders themselves are compared. */
+const FOLDER_KEYS = new Set(['meta_dir', 'storage_root_path']);
+
+/**
+ * Whether a node would run in the same way with either value. A missing value means StarRocks' default.
+ * @param found value in the conf file of the hand-made container
+ * @param wanted value in the compiled one
+ */
+export function isEquivalentSetting(
+  key: string,
+  found: string | undefined,
+  wanted: string | undefined,
+  { kind, release, address, backends }: SettingContext,
+): boolean {
+  if (found === wanted || FOLDER_KEYS.has(key)) return true;
+  // The deploy itself drops a BE after its drain, so StarRocks need not.
+  if (key === 'drop_backend_after_decommission') return true;
+  // If the user has not chosen a value, the node loses nothing when it takes ours at its next restart.
+  if (wanted !== undefined && wanted === RESTART_SETTINGS.get(key))
+    return found === undefined || found === settingDefault(kind, key, release);
+  // A node that is registered by name uses the address of that name, whatever the networks are.
+  if (key === 'priority_networks' && isNameAddress(address)) return true;
+  // Without networks, a node takes an IPv4 address.
+  if (key === 'priority_networks')
+    return found === undefined ? !isIpv6(address) : found.split(';').some(one => networkContains(one, address));
+  // With fewer BEs than replicas, no table can be created, so the higher number has no use.
+  if (key === 'default_replication_num' && Math.min(Number(found ?? 3), backends) === Number(wanted)) return true;
+  if (found !== undefined && wanted !== undefined) return false;
+  const only = found ?? wanted ?? '';
+  return kind === 'fe' ? isFeDefault(key, only, release) === true : BE_DEFAULTS[key] === only;
+}
+
+/** Returns the 32 or 128 bits of an IP address as text. */
+function bitsOf(address: string): string {
+  const binary = (parts: readonly string[], base: number, width: number): string =>
+    parts.map(part => Number.parseInt(part, base).toString(2).padStart(width, '0')).join('');
+  const ipv6 = shortIpv6(address);
+  if (ipv6 === undefined) return binary(address.split('.'), 10, 8);
+  const [front = '', back = ''] = ipv6.split('::').map(half => binary(half.match(/\w+/g) ?? [], 16, 16));
+  return front.padEnd(128 - back.length, '0') + back;
+}
+
+/** Tells whether `10.0.0.0/24`, `fd00::/64` or a plain address contains an address. */
+function networkContains(network: string, address: string): boolean {
+  const [base = '', length = '128'] = network.trim().split('/');
+  if (!(Number(length) >= 0)) return false;
+  const [wanted, found] = [bitsOf(base), bitsOf(address)];
+  return wanted.length === found.length && found.startsWith(wanted.slice(0, Number(length)));
+}

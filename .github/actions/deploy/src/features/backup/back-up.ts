@@ -1,0 +1,376 @@
+import { backupPeriodSeconds } from '#compiler/contract/cluster-json.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
+import { SHOW_PROC_DBS, STATISTICS_DATABASE } from '../../remote/starrocks/replicas.ts';
+import { isJobRunning } from '../../remote/starrocks/running-jobs.ts';
+import type { RunReport } from '../../report/run-report.ts';
+import type { prepareRun } from '../../run/prepare-run.ts';
+import type { RunOptions } from '../../run/run-state.ts';
+import { BucketRun, type BucketRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
+import { snapshotCluster } from './cluster-snapshot.ts';
+import { type ClusterDefinitions, readDefinitions, unreadDefinitionText } from './definitions/definitions.ts';
+import { beginMetadataBackup } from './fe-metadata.ts';
+import { finalizeBackup, unusedBackupName } from './new-backup.ts';
+import { dropLeftoverProofs, proveBackup } from './prove-backup.ts';
+import { checkAndPruneBackups } from './retention.ts';
+import { BackupCopier } from './starrocks/copier.ts';
+import { BACKUP_INTERRUPTED, type FinishedCopy } from './starrocks/copy-database.ts';
+import {
+  BACKUP_OBJECTS,
+  type Backup,
+  type BackupManifest,
+  backupStartTime,
+  coversDatabases,
+  type DatabaseChoice,
+  goodBackups,
+  type MissingData,
+} from './starrocks/manifest.ts';
+import { isProofDatabase } from './starrocks/proof-database.ts';
+import { findSnapshotInfoFile } from './starrocks/snapshot-info.ts';
+import {
+  type Database,
+  lastBackupJob,
+  notCopiedError,
+  notCopiedHint,
+  readDataTableNames,
+} from './starrocks/snapshot-job.ts';
+import {
+  BackupProgressRecord,
+  deleteProgressRecord,
+  isTooOldToResume,
+  type UnfinishedBackup,
+  unfinishedBackups,
+} from './starrocks/unfinished-backup.ts';
+
+/**
+ * Copies the databases into the bucket that cluster.yaml names, along with the FE metadata and the definitions that
+ * StarRocks' snapshots omit. The manifest is written last, so an interrupted run leaves no backup; the next run
+ * completes it.
+ * @throws DeployError for a problem that a person must fix first
+ */
+export const backUp = async (...asked: Parameters<typeof prepareRun>): Promise<RunReport> =>
+  runBackup(await prepareWholeClusterRun('A backup', ...asked));
+
+/** Runs a backup with prepared options, and returns its report. */
+export function runBackup(options: RunOptions, means?: BucketRunOverrides): Promise<RunReport> {
+  const run = new BucketRun(options, means);
+  return run.report(makeBackup(run), BACKUP_INTERRUPTED);
+}
+
+/** A resumed backup counts as today's backup only if it was begun at most this long ago. */
+const FRESH_MS = 12 * 3_600_000;
+/**
+ * A run that has completed a resumed backup waits for a second one until it has run this long. GitHub ends the
+ * workflow's job after 350 minutes.
+ */
+const MAX_RUN_MS = 5 * 3_600_000;
+
+async function makeBackup(run: BucketRun): Promise<void> {
+  const { options, connected } = run;
+  await run.observe();
+  if (options.desired.cluster.shared_data !== undefined) return snapshotCluster(run);
+  const task = await readBackupScope(run);
+  if (task.others.length > 0) run.advice.push(`The backup leaves out ${abbreviateList(task.others, 5)}, as chosen.`);
+  const mustProve = await planBackup(run, task);
+  run.headline = `a backup would copy ${databaseCountText(task.databases.length, task)} to ${connected.settings.location}`;
+  if (options.dryRun) return;
+
+  const repository = await run.openRepository();
+  await dropLeftoverProofs(run);
+  const earlier = await findInterruptedBackup(run, task);
+  if (earlier === null) await completeBackup(run, await beginBackup(run, task, repository, null), mustProve);
+  else await resumeBackup(run, task, repository, earlier);
+  run.doing(null);
+}
+
+async function resumeBackup(
+  run: BucketRun,
+  now: BackupScope,
+  repository: string,
+  earlier: UnfinishedBackup,
+): Promise<void> {
+  const task = withDroppedDatabases(now, earlier);
+  const mustProve = await planBackup(run, task);
+  const copies = await completeBackup(run, await beginBackup(run, task, repository, earlier), mustProve);
+  const moment = utcMinuteText(backupStartTime(earlier).toISOString());
+  if (copies.size > 0) run.notes.push(`This run completed the backup ${earlier.name}, which is as of ${moment}.`);
+  if (await isOutdated(run, earlier, now, copies)) await backUpAgain(run, repository);
+  else run.undone.push(...(await unreadDefinitionNotes(run, earlier)));
+}
+
+/**
+ * Announces the steps of the backup.
+ * @returns whether the backup must be proved by a trial restore
+ */
+async function planBackup(run: BucketRun, { databases, chosen }: BackupScope): Promise<boolean> {
+  const before = goodBackups(await run.backups()).filter(one => coversDatabases(one.chosen, chosen));
+  const mustProve = databases.length > 0 && needsProof(run.options, before, run.started);
+  run.plan([
+    ...databases.map(({ name }) => ({ title: `back up ${name}`, reason: 'it has data' })),
+    METADATA_STEP,
+    ...(mustProve ? [PROOF_STEP] : []),
+  ]);
+  return mustProve;
+}
+
+const databaseCountText = (databases: number, { chosen }: BackupScope): string =>
+  plural(databases, chosen === undefined ? 'database' : 'chosen database');
+
+interface BackupInProgress {
+  readonly task: BackupScope;
+  readonly repository: string;
+  readonly note: BackupProgressRecord;
+  readonly copier: BackupCopier;
+  readonly saveMetadata: Awaited<ReturnType<typeof beginMetadataBackup>>;
+}
+
+/** @param earlier an interrupted backup to resume. It keeps its name and its definitions, which match its snapshots */
+async function beginBackup(
+  run: BucketRun,
+  task: BackupScope,
+  repository: string,
+  earlier: UnfinishedBackup | null,
+): Promise<BackupInProgress> {
+  const { connected, options, pace } = run;
+  const { bucket, sql } = connected;
+  const name = earlier?.name ?? (await unusedBackupName(run, new Date()));
+  const note = await BackupProgressRecord.take(
+    bucket,
+    earlier ?? { name, cluster_id: run.clusterId, chosen: task.chosen, snapshots: {} },
+  );
+  const saveMetadata = await beginMetadataBackup(run, name);
+  if (earlier === null) await saveDefinitions(run, name);
+  const copier = new BackupCopier(task.databases, note, {
+    sql,
+    bucket,
+    repository,
+    pace,
+    signal: options.signal,
+    doing: what => run.doing(what),
+    underLock: work => run.underLock(work),
+  });
+  return { task, repository, note, copier, saveMetadata };
+}
+
+type Copies = ReadonlyMap<string, FinishedCopy>;
+
+async function completeBackup(run: BucketRun, work: BackupInProgress, mustProve: boolean): Promise<Copies> {
+  const { task, note } = work;
+  const { copies, missing } = await copyAll(run, work);
+  await note.checkOwner();
+  // If no database could be copied, write no manifest: it would look like a backup.
+  const backup =
+    copies.size === 0 && missing.length > 0 ? null : await saveMetadataAndManifest(run, work, copies, missing);
+  await deleteProgressRecord(run.connected.bucket, note);
+  if (backup !== null) {
+    const tables = [...copies.values()].flatMap(one => one.tables);
+    const done = `${databaseCountText(copies.size, task)} with ${plural(tables.length, 'table')}`;
+    run.headline = `backed up ${done} to ${run.connected.settings.location}, as ${backup.name}`;
+    if (missing.length > 0 || backup.metadata === undefined)
+      run.notes.push(`The backup ${backup.name} has the rest: ${done}.`);
+    if (mustProve) await run.runSteps([backup], 'E_BACKUP', one => proveNewBackup(run, one));
+  }
+  await checkAndPruneBackups(run);
+  return copies;
+}
+
+async function copyAll(
+  run: BucketRun,
+  { task, copier }: BackupInProgress,
+): Promise<{ copies: Copies; missing: MissingData[] }> {
+  const copies = new Map<string, FinishedCopy>();
+  await run.runSteps(task.databases, 'E_BACKUP', async database => {
+    const copy = await copier.waitForCopy(database);
+    copies.set(database.name, copy);
+    run.problems.push(...copy.missing.map(missingTableProblem));
+    return `${plural(copy.tables.length, 'table')} as of ${utcMinuteText(copy.as_of)}`;
+  });
+  const hint = 'Correct `backup.databases` in cluster.yaml.';
+  run.problems.push(
+    ...task.absent.map(name => notCopiedError({ name }, 'the cluster has none of this name', hint).problem),
+  );
+  const missing = [...task.databases.map(({ name }) => name), ...task.absent].flatMap(name => {
+    const why = run.problems.findLast(({ step }) => step === `back up ${name}`)?.message ?? '';
+    return copies.get(name)?.missing ?? [{ what: name, why }];
+  });
+  return { copies, missing };
+}
+
+async function saveMetadataAndManifest(
+  run: BucketRun,
+  work: BackupInProgress,
+  copies: Copies,
+  missing: readonly MissingData[],
+): Promise<Backup> {
+  const { task, repository, note, saveMetadata } = work;
+  let saved: Pick<BackupManifest, 'metadata'> = {};
+  await run.runSteps([METADATA_STEP], 'E_METADATA', async () => {
+    const metadata = await saveMetadata();
+    saved = { metadata };
+    return `image ${metadata.image} of ${metadata.host}, encrypted`;
+  });
+  const { chosen } = task;
+  return finalizeBackup(run, { name: note.name, repository, missing, ...saved, ...(chosen && { chosen }) }, copies);
+}
+
+/** Whether the resumed backup is too old, or lacks tables that exist now, so that a new one is needed too. */
+async function isOutdated(
+  run: BucketRun,
+  earlier: UnfinishedBackup,
+  { databases }: BackupScope,
+  copies: Copies,
+): Promise<boolean> {
+  if (run.started.getTime() - backupStartTime(earlier).getTime() > FRESH_MS) return true;
+  for (const database of databases) {
+    const copy = copies.get(database.name);
+    if (copy?.resumed !== true) continue;
+    const isKnown = (table: string): boolean =>
+      copy.tables.includes(table) || copy.missing.some(({ what }) => what === `${database.name}.${table}`);
+    if (!(await readDataTableNames(run.connected.sql, database)).every(isKnown)) return true;
+  }
+  return false;
+}
+
+/**
+ * Begins a new backup after completing a resumed one. This way, a cluster whose copy takes longer than a run still gets
+ * one backup from each run.
+ */
+async function backUpAgain(run: BucketRun, repository: string): Promise<void> {
+  // Hours may have passed, and `observe` ends the connection of this session.
+  run.connected.sql.close();
+  await run.observe();
+  const task = await readBackupScope(run);
+  const work = await beginBackup(run, task, repository, null);
+  const hasEnded = await work.copier.waitUntil(new Date(run.started.getTime() + MAX_RUN_MS));
+  if (hasEnded) await completeBackup(run, work, await planBackup(run, task));
+  else run.notes.push(`StarRocks is copying the next backup, ${work.note.name}. The next run completes it.`);
+}
+
+const METADATA_STEP = { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' };
+const PROOF_STEP = { title: 'prove the backup', reason: 'the last proof will be too old' };
+
+/** Whether this backup must be proved, because the last proof will be too old by the time of the next backup. */
+function needsProof({ desired }: RunOptions, before: readonly Backup[], now: Date): boolean {
+  const { backup } = desired.cluster;
+  const last = before.find(({ proven }) => proven);
+  if (backup === undefined || last === undefined) return true;
+  return (
+    now.getTime() - backupStartTime(last).getTime() >
+    1000 * (backupPeriodSeconds(backup.prove) - backupPeriodSeconds(backup.every))
+  );
+}
+
+/** A proof that cannot be run does not fail the backup; the next backup tries again. */
+async function proveNewBackup(run: BucketRun, manifest: Backup): Promise<string> {
+  try {
+    return await proveBackup(run, manifest, manifest.repository);
+  } catch (error) {
+    if (!(error instanceof DeployError) || run.options.signal.aborted) throw error;
+    run.notes.push(error.problem.message);
+    return 'not proven: the next backup tries again';
+  }
+}
+
+const missingTableProblem = ({ what, why }: MissingData): Problem =>
+  makeProblem({
+    code: 'E_BACKUP',
+    step: 'backup',
+    message: `The table ${what} is not in the backup: ${why}.`,
+    hint: notCopiedHint(why),
+  });
+
+/** The databases that a run copies. */
+interface BackupScope {
+  readonly chosen: DatabaseChoice;
+  /** The chosen databases that have tables with data. */
+  readonly databases: readonly Database[];
+  /** Databases that have data but were not chosen. */
+  readonly others: readonly string[];
+  /** Databases that cluster.yaml names but the cluster does not have. */
+  readonly absent: readonly string[];
+}
+
+/** @throws DeployError E_BACKUP if a person has named a database for this run that the cluster does not have */
+async function readBackupScope({ options, connected: { sql } }: BucketRun): Promise<BackupScope> {
+  const chosen = options.databases ?? options.desired.cluster.backup?.databases;
+  const all = (await sql.query(SHOW_PROC_DBS))
+    .map(({ DbId: id = '', DbName: name = '' }) => ({ name, id }))
+    .filter(({ name }) => name !== STATISTICS_DATABASE && !isProofDatabase(name));
+  const withData: Database[] = [];
+  for (const database of all) if ((await readDataTableNames(sql, database)).length > 0) withData.push(database);
+  const names = withData.map(({ name }) => name);
+  const absent = (chosen ?? []).filter(name => !all.some(one => one.name === name));
+  if (options.databases !== undefined && absent.length > 0) {
+    throw new DeployError({
+      code: 'E_BACKUP',
+      message: `The cluster has no database ${abbreviateList(absent, 3)}.`,
+      hint: names.length === 0 ? 'It has none with a table.' : `These have tables: ${abbreviateList(names, 8)}.`,
+    });
+  }
+  const isChosen = (name: string): boolean => chosen?.includes(name) ?? true;
+  return {
+    chosen,
+    absent,
+    databases: withData.filter(({ name }) => isChosen(name)),
+    others: names.filter(name => !isChosen(name)),
+  };
+}
+
+/**
+ * Returns an interrupted backup of the same databases that this run can resume. Deletes the progress records of backups
+ * that no run can complete.
+ */
+async function findInterruptedBackup(run: BucketRun, task: BackupScope): Promise<UnfinishedBackup | null> {
+  const { bucket } = run.connected;
+  for (const one of await unfinishedBackups(bucket)) {
+    const isSame =
+      one.cluster_id === run.clusterId &&
+      coversDatabases(one.chosen, task.chosen) &&
+      coversDatabases(task.chosen, one.chosen);
+    // A record without a snapshot may belong to a run that is just starting.
+    const isCandidate = isSame && Object.keys(one.snapshots).length > 0;
+    const isOver =
+      isTooOldToResume(one, run.started) || (await bucket.find(`${one.name}/${BACKUP_OBJECTS.manifest}`)) !== null;
+    if (isCandidate && !isOver && (await hasSnapshot(run, one))) return one;
+    if (isCandidate || isOver) await deleteProgressRecord(bucket, one);
+  }
+  return null;
+}
+
+/** Adds the databases that were dropped or emptied since the backup began: its snapshots may hold their last rows. */
+function withDroppedDatabases(task: BackupScope, { snapshots }: UnfinishedBackup): BackupScope {
+  const begun = Object.entries(snapshots).map(([name, { id }]) => ({ name, id }));
+  const dropped = begun.filter(({ name }) => !task.databases.some(one => one.name === name));
+  const absent = task.absent.filter(name => !Object.hasOwn(snapshots, name));
+  return { ...task, databases: [...task.databases, ...dropped], absent };
+}
+
+/** Whether StarRocks is working on a snapshot of this backup, or has finished one. */
+async function hasSnapshot({ connected: { sql, bucket } }: BucketRun, backup: UnfinishedBackup): Promise<boolean> {
+  for (const [name, { snapshot }] of Object.entries(backup.snapshots)) {
+    const row = await lastBackupJob(sql, { name });
+    if (row?.['SnapshotName'] === snapshot && isJobRunning(row)) return true;
+    if ((await findSnapshotInfoFile(bucket, snapshot)) !== null) return true;
+  }
+  return false;
+}
+
+/** Returns a sentence for each definition that the interrupted run could not read; its report may have gone unseen. */
+async function unreadDefinitionNotes(
+  { connected: { bucket } }: BucketRun,
+  { name }: UnfinishedBackup,
+): Promise<string[]> {
+  const { untold }: ClusterDefinitions = JSON.parse(await bucket.read(`${name}/${BACKUP_OBJECTS.catalog}`));
+  return untold.map(unreadDefinitionText);
+}
+
+/**
+ * Saves the definitions that StarRocks' snapshots omit. Nothing else may use the SQL session meanwhile.
+ * @param name the backup's name
+ */
+async function saveDefinitions(run: BucketRun, name: string): Promise<void> {
+  run.doing('reading users, grants and views');
+  const definitions = await readDefinitions(run.connected.sql);
+  run.undone.push(...definitions.untold.map(unreadDefinitionText));
+  await run.writeJson(`${name}/${BACKUP_OBJECTS.catalog}`, definitions);
+}

@@ -1,0 +1,83 @@
+import { DeployError } from '../../base/error.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import { unknown, type World } from '../../planner/world/world.ts';
+import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
+import { ClusterMachines } from '../../run/fleet.ts';
+import type { RunOptions } from '../../run/run-state.ts';
+import { openBackupBucket } from './backup-status.ts';
+import type { BackupBucket } from './starrocks/backup-bucket.ts';
+import { ClusterSql } from './starrocks/cluster-sql.ts';
+
+/** An election takes up to 50 s, and an FE that restarts about as long. */
+const GAP = { limitMs: 120_000, pauseMs: 1000 };
+
+/** The machines, the SQL session and the bucket of a backup or restore. It reconnects, because the work takes hours. */
+export class BackupConnections {
+  readonly settings: VolumeSettings;
+  readonly machines: ClusterMachines;
+  readonly bucket: BackupBucket;
+  readonly sql: ClusterSql;
+  /** The machines as they were seen last. */
+  hosts: World['hosts'] = {};
+
+  /** @throws DeployError if cluster.yaml names no place for backups */
+  constructor(options: RunOptions, gap = GAP) {
+    const { cluster } = options.desired;
+    const { user = ROOT_USER, fe_ports, timeouts } = cluster;
+    this.machines = new ClusterMachines(options);
+    const { live } = this.machines;
+    const { settings, bucket } = openBackupLocation(options, this.machines);
+    this.settings = settings;
+    this.bucket = bucket;
+    this.sql = new ClusterSql({
+      user,
+      password: options.password,
+      query_port: fe_ports.query_port,
+      timeoutMs: timeouts.query * 1000,
+      retry: gap,
+      frontends: () => live.frontends(),
+      leader: async () => {
+        const rows = await live.readRows({ hosts: this.hosts, cluster: unknown('not asked yet') });
+        return rows.known ? rows.value.leader : null;
+      },
+      reconnect: async () => {
+        // Reconnecting would release the locks, which end with their connections.
+        if (this.machines.locked.size > 0) return false;
+        await this.connect();
+        return true;
+      },
+    });
+  }
+
+  /** Connects to every machine, also to those whose connection has broken. */
+  async connect(): Promise<void> {
+    for (const address of this.machines.connections.addresses) this.machines.connections.disconnect(address);
+    this.hosts = await this.machines.observeMachines();
+  }
+}
+
+/** About two minutes in all: less than the work that a failed request would waste. */
+const RETRY_PAUSES_MS = [100, 300, 900, 3000, 9000, 20_000, 30_000, 30_000, 30_000];
+
+/**
+ * Returns the settings and the bucket of this run's backups: those of cluster.yaml, or those of another cluster.
+ * @throws DeployError if cluster.yaml names no location for backups
+ */
+function openBackupLocation(
+  { desired, source, service_secrets = {}, signal }: RunOptions,
+  machines: ClusterMachines,
+): { readonly settings: VolumeSettings; readonly bucket: BackupBucket } {
+  const { backup, timeouts } = desired.cluster;
+  const settings = source ?? (backup && volumeSettings(backup, service_secrets));
+  const { cluster } = source ?? desired.cluster;
+  if (settings !== undefined)
+    return {
+      settings,
+      bucket: openBackupBucket(machines, { cluster, timeouts }, settings, { pausesMs: RETRY_PAUSES_MS, signal }),
+    };
+  throw new DeployError({
+    code: 'E_BACKUP',
+    message: 'cluster.yaml does not say where backups go.',
+    hint: 'Write `location`, `properties` and `secrets` under `backup`, and run `npm run compile`. .github/actions/deploy/docs/backup.md shows how.',
+  });
+}

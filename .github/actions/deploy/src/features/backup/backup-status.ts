@@ -1,0 +1,76 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../../base/error.ts';
+import { VERBS } from '../../base/verbs.ts';
+import {
+  describeBackupAge,
+  flawedBackupDeviation,
+  lateBackupDeviations,
+  unreadBucketDeviation,
+} from '../../planner/verify/backups.ts';
+import type { Deviation } from '../../planner/verify/deviation.ts';
+import { unknown } from '../../planner/world/world.ts';
+import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
+import type { ClusterMachines } from '../../run/fleet.ts';
+import type { RunOptions, RunState } from '../../run/run-state.ts';
+import { BackupBucket } from './starrocks/backup-bucket.ts';
+import type { BucketClientOptions } from './starrocks/bucket-client.ts';
+import { type Backup, backupStartTime } from './starrocks/manifest.ts';
+import { backupHealth, clusterIdentity, markForeignBackups } from './starrocks/own-backups.ts';
+
+/** Opens the bucket of the backups through the reachable machines. */
+export function openBackupBucket(
+  { connections }: Pick<ClusterMachines, 'connections'>,
+  { cluster, timeouts }: Pick<ClusterJson, 'cluster' | 'timeouts'>,
+  settings: VolumeSettings,
+  patience: Pick<BucketClientOptions, 'pausesMs' | 'signal'> = {},
+): BackupBucket {
+  const machines = () => connections.addresses.flatMap(address => connections.ask(address) ?? []);
+  return new BackupBucket(settings, { machines, cluster, timeoutMs: timeouts.query * 1000, ...patience });
+}
+
+/** Reports late or flawed backups. Reads the bucket, because the machines keep no record of backups. */
+export async function checkBackupStatus(
+  { desired: { cluster }, mode, service_secrets = {} }: RunOptions,
+  machines: ClusterMachines,
+): Promise<Pick<RunState, 'advice' | 'findings'>> {
+  const { backup } = cluster;
+  if (backup === undefined) return { advice: [], findings: [] };
+  try {
+    const settings = volumeSettings(backup, service_secrets);
+    if (settings.secrets === null) throw withoutKeys(Object.values(backup.secrets));
+    const found = await openBackupBucket(machines, cluster, settings).backups();
+    const { good, flawed } = backupHealth(await owned(found, machines), backup.databases);
+    const all = good.map(one => ({ begun: backupStartTime(one), proven: one.proven }));
+    const now = new Date();
+    // StarRocks restores a cluster snapshot only as a whole, so it cannot be proved by a trial restore.
+    const isDue = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
+    const findings = [
+      ...(flawed === null ? [] : [flawedBackupDeviation(flawed.backup.name, flawed.flaw)]),
+      ...lateBackupDeviations(backup, all, now).filter(isDue),
+    ];
+    return { advice: [describeBackupAge(all, now)], findings };
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    const { message, hint } = error.problem;
+    // A person at a terminal may lack the keys. In an unattended drift check, silence would look like health.
+    return VERBS[mode].watchesDrift
+      ? { advice: [], findings: [unreadBucketDeviation(backup, message, hint)] }
+      : { advice: [`The age of the last backup is not known. ${message}`], findings: [] };
+  }
+}
+
+async function owned(all: readonly Backup[], machines: ClusterMachines): Promise<Backup[]> {
+  if (all.length === 0) return [];
+  const rows = await machines.live.readRows({ hosts: {}, cluster: unknown('not asked yet') });
+  const cluster = rows.known
+    ? clusterIdentity(rows.value.frontends, {})
+    : clusterIdentity(null, await machines.observeMachines());
+  return markForeignBackups(all, cluster);
+}
+
+const withoutKeys = (names: readonly string[]): DeployError =>
+  new DeployError({
+    code: 'E_SECRET_MISSING',
+    message: `This run does not have the keys of the bucket in ${names.join(' and ')}.`,
+    hint: 'Set these environment variables. In a workflow, write them under `env` of the step that runs the Action.',
+  });

@@ -1,0 +1,279 @@
+import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
+import { redactData } from '../../base/safe-text/redact.ts';
+import { parseShownBytes } from '../../planner/world/gates.ts';
+import { type BackendRow, type ClusterRows, unknown } from '../../planner/world/world.ts';
+import { sqlName } from '../../remote/starrocks/quoting.ts';
+import { checkStorage } from '../../remote/starrocks/storage-check.ts';
+import type { RunReport } from '../../report/run-report.ts';
+import { rejectHostSelection } from '../../run/chosen-hosts.ts';
+import { initialWorld } from '../../run/fleet.ts';
+import { closeMachines, runWithGracePeriod } from '../../run/frame.ts';
+import { lockHosts } from '../../run/locks.ts';
+import { buildRunReport } from '../../run/make-report.ts';
+import { TaskSteps } from '../../run/own-steps.ts';
+import { prepareRun } from '../../run/prepare-run.ts';
+import { newRunState, type RunOptions } from '../../run/run-state.ts';
+import { unreachedProblems } from '../../run/unreached-problems.ts';
+import { BackupConnections } from './backup-connections.ts';
+import { checkKeysStayOutOfLogs, recreateRepository } from './starrocks/backup-repository.ts';
+import type { JobPolling } from './starrocks/copy-database.ts';
+import { type Backup, repositoryName } from './starrocks/manifest.ts';
+import { type ClusterIdentity, clusterIdentity, markForeignBackups } from './starrocks/own-backups.ts';
+import type { RestoreContext } from './starrocks/restore-database.ts';
+
+/** StarRocks retries failed uploads for a day, and shows the errors only in the job's row. */
+const PACE: JobPolling = { pollMs: 3000, stillMs: 600_000 };
+
+/** Tests replace these. */
+export interface BucketRunOverrides {
+  readonly pace?: JobPolling;
+  readonly connected?: BackupConnections;
+}
+
+/** The state and the shared steps of a backup, a proof or a restore. */
+export class BucketRun {
+  readonly options: RunOptions;
+  readonly connected: BackupConnections;
+  readonly pace: JobPolling;
+  readonly started = new Date();
+  readonly problems: Problem[] = [];
+  /** Sentences for the reader of the report. */
+  readonly notes: string[] = [];
+  /** Sentences about what the run could not do, and a person must. With one, the run ends as `differs`. */
+  readonly undone: string[] = [];
+  /** Sentences about things that are not urgent. */
+  readonly advice: string[] = [];
+  /** The result in one clause. */
+  headline = '';
+  /** The question that asks for confirmation; null for the command's usual question. */
+  question: string | null = null;
+  /** The table next to which this run has restored a copy, as `sales.orders`. */
+  beside: string | null = null;
+  /** Names of the backups whose files this run has checked. */
+  readonly checked = new Set<string>();
+  readonly #steps = new TaskSteps();
+  #rows: ClusterRows | null = null;
+  /** The repository that this run has made for the backups of another cluster. */
+  #borrowed: string | null = null;
+
+  constructor(
+    options: RunOptions,
+    { pace = PACE, connected = new BackupConnections(options) }: BucketRunOverrides = {},
+  ) {
+    this.options = options;
+    this.connected = connected;
+    this.pace = pace;
+  }
+
+  /**
+   * Waits for the work and returns the report. Problems go into the report; only bugs in this program are thrown.
+   * @param interrupted the problem to report if the run is cancelled and the work does not end
+   */
+  async report(work: Promise<void>, interrupted: ConstructorParameters<typeof DeployError>[0]): Promise<RunReport> {
+    const { signal, secrets, dryRun } = this.options;
+    const { machines, sql } = this.connected;
+    try {
+      await runWithGracePeriod(signal, work, makeProblem(interrupted), one => this.problems.push(one));
+      await this.#forgetSource();
+      const { started, problems, advice, headline, question, beside } = this;
+      const ended = this.#steps.outcome(problems, dryRun ? 'differs' : 'changed');
+      const isUndone = ended === 'changed' && this.undone.length > 0;
+      const outcome = isUndone ? 'differs' : ended;
+      const notes = [...this.undone, ...this.notes];
+      const report = buildRunReport(this.options, machines, { ...newRunState(), started, problems, notes, advice });
+      const own = { outcome, headline, ...(question !== null && { question }), ...(beside !== null && { beside }) };
+      return redactData(
+        { ...report, ...own, ...(isUndone && { undone: true as const }), steps: this.#steps.all, hosts: [] },
+        secrets,
+      );
+    } finally {
+      sql.close();
+      await closeMachines(machines, signal);
+    }
+  }
+
+  /** Drops the repository for another cluster's bucket, because StarRocks keeps a repository's keys in its metadata. */
+  async #forgetSource(): Promise<void> {
+    if (this.#borrowed === null || this.options.signal.aborted) return;
+    const statement = `DROP REPOSITORY ${sqlName(this.#borrowed)}`;
+    if ((await this.connected.sql.ask(statement)) === null)
+      this.notes.push(`StarRocks still has the keys of the other cluster's bucket. To remove them: ${statement}`);
+  }
+
+  doing(what: string | null): void {
+    this.options.onProgress({ host: null, service: null, doing: what });
+  }
+
+  plan(steps: readonly { readonly title: string; readonly reason: string }[]): void {
+    this.#steps.plan(steps);
+  }
+
+  /** Runs one planned step for each item. A step that fails with `code` is recorded, and the other steps still run. */
+  async runSteps<T>(all: readonly T[], code: Problem['code'], work: (one: T) => Promise<string>): Promise<void> {
+    for (const one of all) {
+      try {
+        await this.#steps.next(() => work(one));
+      } catch (error) {
+        if (!(error instanceof DeployError) || error.problem.code !== code) throw error;
+        this.problems.push(error.problem);
+      }
+    }
+  }
+
+  /**
+   * Connects to the machines, and finds the leader.
+   * @throws DeployError E_NO_LEADER, or the reason why no machine was reached, or E_BACKUP if the keys would get into a log
+   */
+  async observe(): Promise<ClusterRows> {
+    this.doing('observing');
+    const { connected, options } = this;
+    const { machines, settings } = connected;
+    await connected.connect();
+    const rows = await machines.live.readRows({ hosts: connected.hosts, cluster: unknown('not asked yet') });
+    if (rows.known) {
+      this.#rows = rows.value;
+      checkKeysStayOutOfLogs(this.release, settings);
+      return rows.value;
+    }
+    const [first] = machines.live.frontends().length === 0 ? unreachedProblems(machines.unreached, null) : [];
+    if (first !== undefined) throw new DeployError({ ...first, step: options.mode });
+    throw new DeployError({
+      code: 'E_NO_LEADER',
+      message: `No ${options.mode} was begun, because ${rows.reason}.`,
+      hint: 'Start the FEs that are down. `npm run repair -- diagnose` says why they are.',
+    });
+  }
+
+  /**
+   * Tests the bucket, and registers it as a repository in StarRocks.
+   * @returns the name of the repository
+   */
+  async openRepository(): Promise<string> {
+    const { settings, sql, bucket } = this.connected;
+    const { mode, source, desired } = this.options;
+    // A restore has read the bucket already, and needs no write access.
+    if (mode !== 'restore') await this.tryBucket();
+    const name = repositoryName(source?.cluster ?? desired.cluster.cluster);
+    await this.underLock(() => recreateRepository(sql, name, settings, bucket.isByPath));
+    if (source !== undefined) this.#borrowed = name;
+    return name;
+  }
+
+  /** Returns the backups in the bucket, the newest first; those of other clusters are marked. */
+  async backups(): Promise<Backup[]> {
+    return markForeignBackups(await this.connected.bucket.backups(), this.identity);
+  }
+
+  get identity(): ClusterIdentity {
+    return clusterIdentity(this.#rows?.frontends ?? null, this.connected.hosts);
+  }
+
+  /** ClusterId of SHOW FRONTENDS; '' before `observe`. */
+  get clusterId(): string {
+    return this.#rows?.frontends[0]?.cluster_id ?? '';
+  }
+
+  /** Whether the run reads the backups of another cluster, and so writes nothing into the bucket. */
+  get isReadOnly(): boolean {
+    return this.options.source !== undefined;
+  }
+
+  /** The number of live BEs that can hold replicas. */
+  get storingBackendCount(): number {
+    return this.#holders().length;
+  }
+
+  /** @throws DeployError E_STORAGE if an FE cannot write there */
+  async tryBucket(): Promise<void> {
+    const { machines, settings } = this.connected;
+    this.doing('trying the bucket');
+    const [ask] = machines.live.frontends();
+    const timeoutMs = this.options.desired.cluster.timeouts.query * 1000;
+    if (ask !== undefined) await checkStorage(ask, settings, { key: 'backup', timeoutMs });
+  }
+
+  /** @param name of the object in the bucket */
+  async writeJson(name: string, value: unknown): Promise<void> {
+    await this.connected.bucket.write(name, `${JSON.stringify(value, null, 1)}\n`);
+  }
+
+  /** Returns the connections and settings that a restore needs. */
+  restoreContext(repository: string): RestoreContext {
+    const { connected, options, pace } = this;
+    return {
+      repository,
+      pace,
+      sql: connected.sql,
+      signal: options.signal,
+      // By default StarRocks asks for three replicas, even if there are fewer BEs.
+      replicas: Math.max(1, Math.min(options.desired.cluster.default_replication_num, this.storingBackendCount)),
+      doing: what => this.doing(what),
+      underLock: work => this.underLock(work),
+    };
+  }
+
+  /** The release of the leader. */
+  get release(): string {
+    const leader = this.#rows?.frontends.find(({ role }) => role === 'LEADER');
+    return leader?.version ?? this.options.desired.cluster.version;
+  }
+
+  /** Free space of the fullest BE. */
+  get freeBytes(): number {
+    return Math.min(...this.#holders().map(({ raw }) => parseShownBytes(raw['AvailCapacity'] ?? '') ?? 0));
+  }
+
+  /** The interval between the heartbeats of a run that proves a backup. */
+  get beatMs(): number {
+    return 4 * this.pace.pollMs;
+  }
+
+  #holders(): readonly BackendRow[] {
+    return (this.#rows?.backends ?? []).filter(be => be.alive && be.computes !== true);
+  }
+
+  /**
+   * Runs `work` under the cluster's lock, so that no deploy runs meanwhile. A later deploy waits for any StarRocks job
+   * that `work` has started.
+   * @param touched machines that the work changes
+   */
+  async underLock<T>(work: () => Promise<T>, touched: readonly string[] = []): Promise<T> {
+    const { connected, options } = this;
+    const { machines } = connected;
+    const lock = () => lockHosts(options, machines, initialWorld(connected.hosts, this.#rows), touched);
+    try {
+      await lock().catch(async error => {
+        if (!(error instanceof DeployError) || /^E_(LOCKED|NO_MAJORITY)$/.test(error.problem.code)) throw error;
+        // A connection may have broken in the hours since the last one.
+        await connected.connect();
+        await lock();
+      });
+      if (options.signal.aborted) throw new DeployError(BEFORE_LOCK);
+      return await work();
+    } finally {
+      await machines.releaseAll();
+    }
+  }
+}
+
+const BEFORE_LOCK = {
+  code: 'E_CANCELLED',
+  message: 'The run was cancelled before StarRocks began the next job.',
+  hint: 'Run it again.',
+} as const;
+
+/** Formats an ISO time as `2026-12-24 01:00 UTC`. */
+export const utcMinuteText = (iso: string): string => `${iso.slice(0, 16).replace('T', ' ')} UTC`;
+
+/**
+ * Prepares a run that always covers the whole cluster, and rejects a choice of hosts.
+ * @throws DeployError for a problem that a person must fix first
+ */
+export async function prepareWholeClusterRun(
+  what: string,
+  ...asked: Parameters<typeof prepareRun>
+): Promise<RunOptions> {
+  const [input] = asked;
+  rejectHostSelection(input, `${what} is of the whole cluster, and not of some hosts.`);
+  return prepareRun(...asked);
+}

@@ -1,0 +1,164 @@
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { DeployError, makeProblem } from '../../base/error.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import { publishBackupMetrics } from './backup-metrics.ts';
+import type { BucketRun } from './bucket-run.ts';
+import {
+  BACKUP_OBJECTS,
+  type Backup,
+  type BackupDamage,
+  type BackupManifest,
+  type FileLoss,
+} from './starrocks/manifest.ts';
+import { checkBackupFolder, checkSnapshotFiles } from './starrocks/snapshot-files.ts';
+
+/** Snapshots that are listed at the same time. */
+const PARALLEL_LISTINGS = 4;
+
+/** The faults that a check has found in a backup. */
+interface Faults {
+  /** Faults in the data. `of` names the table or database that cannot be restored, as `sales.orders`. */
+  readonly data: readonly { readonly of: string; readonly why: string }[];
+  /** Faults in the objects that this program wrote itself, one clause each. */
+  readonly others: readonly string[];
+}
+
+/** @param wanted the tables to check, by database; null for a whole database */
+async function findFaults(
+  run: BucketRun,
+  backup: BackupManifest,
+  wanted: ReadonlyMap<string, readonly string[] | null>,
+): Promise<Faults> {
+  const { bucket } = run.connected;
+  run.doing(`checking the files of the backup ${backup.name}`);
+  const gate = new Semaphore(PARALLEL_LISTINGS);
+  const check = async (database: string, tables: readonly string[] | null): Promise<Faults> => {
+    const { snapshot = '', files } = backup.databases[database] ?? {};
+    if (files === undefined) return { data: [], others: [] };
+    const { losses, unread } = await checkSnapshotFiles({ bucket, backup: backup.name, snapshot }, files, tables);
+    const data = losses.map(loss => ({ of: loss.table === null ? database : `${database}.${loss.table}`, loss }));
+    return {
+      data: data.map(({ of, loss }) => ({ of, why: lossText(of, loss) })),
+      others: unread.length === 0 ? [] : [`the list of the files of ${database} cannot be read`],
+    };
+  };
+  const all = await Promise.all([...wanted].map(([database, tables]) => gate.run(() => check(database, tables))));
+  return {
+    data: all.flatMap(({ data }) => data),
+    others: [...all.flatMap(({ others }) => others), ...(await checkBackupFolder(bucket, backup))],
+  };
+}
+
+const lossText = (of: string, { count, first }: FileLoss): string =>
+  count === 1 ? `in ${of}, ${first}` : `in ${of}, ${first}, and ${count - 1} more`;
+
+function faultsText({ data, others }: Faults): string | null {
+  const [first, ...rest] = [...data.map(({ why }) => why), ...others];
+  if (first === undefined) return null;
+  const more = [...new Set(data.slice(1).map(({ of }) => of))];
+  if (more.length > 0) return `${first}; ${abbreviateList(more, 3)} ${more.length === 1 ? 'lacks' : 'lack'} files too`;
+  return rest.length === 0 ? first : `${first}, beside ${plural(rest.length, 'other fault')}`;
+}
+
+/**
+ * Checks that the bucket has all files of a backup, and sets or clears the backup's damage mark. Newly found damage is
+ * added to the run's problems.
+ * @returns the backup with its current damage
+ */
+export async function checkBackupFiles(run: BucketRun, backup: Backup): Promise<Backup> {
+  const { damaged: before, ...sound } = backup;
+  const { name, databases, objects } = backup;
+  if (objects === undefined || before?.by === 'restore') return backup;
+  const { bucket } = run.connected;
+  const why = faultsText(await findFaults(run, backup, new Map(Object.keys(databases).map(one => [one, null]))));
+  if (why === null) {
+    if (before?.by !== 'check') return sound;
+    await bucket.remove(`${name}/${BACKUP_OBJECTS.damaged}`);
+    run.advice.push(`The backup ${name} has all its files again.`);
+    return sound;
+  }
+  const damaged = { why, by: 'check' } as const;
+  // Another run may have deleted it meanwhile.
+  if ((await bucket.manifestOf(name)).manifest === null) return { ...backup, damaged };
+  if (why !== before?.why || before.by !== 'check') {
+    const hint = `It no longer counts, and older backups stay in its place. ${LIFECYCLE_HINT}`;
+    const message = `The backup ${name} is damaged: ${why}.`;
+    run.problems.push(makeProblem({ code: 'E_ROWS_LOST', step: 'check', message, hint }));
+    await writeDamageMark(run, name, damaged);
+  }
+  return { ...backup, damaged };
+}
+
+const LIFECYCLE_HINT = 'Look for a lifecycle rule of the bucket, or for somebody else who deletes or writes there.';
+
+/** The part of a backup that one RESTORE reads. */
+interface NeededTables {
+  /** The database in the backup. */
+  readonly from: string;
+  readonly tables: readonly { readonly from: string }[];
+}
+
+/**
+ * Checks that the bucket has every file that a restore needs: StarRocks waits for ever for some missing files, and
+ * silently skips others. Damage elsewhere in the backup is reported, but does not stop the restore.
+ * @throws DeployError E_ROWS_LOST, with the newest other backup that has the table
+ */
+export async function checkBeforeRestore(
+  run: BucketRun,
+  backup: BackupManifest & Partial<Backup>,
+  plan: readonly NeededTables[],
+): Promise<void> {
+  const { name, damaged } = backup;
+  const tablesOf = ({ from, tables }: NeededTables): string[] | null =>
+    tables.length === backup.databases[from]?.tables.length ? null : tables.map(table => table.from);
+  const faults = await findFaults(run, backup, new Map(plan.map(one => [one.from, tablesOf(one)])));
+  const why = faultsText(faults);
+  if (why !== null && (damaged === undefined || damaged.by === 'manifest'))
+    await writeDamageMark(run, name, { why, by: 'check' });
+  const [lost] = faults.data;
+  if (lost !== undefined) {
+    throw new DeployError({
+      code: 'E_ROWS_LOST',
+      step: 'check',
+      message: `Nothing was restored, because the backup ${name} is damaged: ${why}.`,
+      hint: `${await otherBackupHint(run, backup, lost.of)} ${LIFECYCLE_HINT}`,
+    });
+  }
+  if (why !== null) run.undone.push(`The backup ${name} is damaged: ${why}. ${LIFECYCLE_HINT}`);
+  else if (damaged !== undefined) run.notes.push(`The backup ${name} is marked as damaged: ${damaged.why}.`);
+}
+
+/**
+ * Returns a sentence that names the newest other backup of the same cluster that has a table or a database.
+ * @param what `sales.orders` or `sales`
+ */
+export async function otherBackupHint(run: BucketRun, backup: BackupManifest, what: string): Promise<string> {
+  const has = ({ databases }: Backup): boolean =>
+    Object.entries(databases).some(([name, { tables }]) => name === what || tables.some(t => `${name}.${t}` === what));
+  const others = (await run.backups()).filter(one => one.name !== backup.name && one.damaged === undefined && has(one));
+  const other = others.find(({ cluster_id: id = backup.cluster_id }) => id === backup.cluster_id) ?? others[0];
+  if (other === undefined) return `No other backup has ${what}. Tables that have all their files come back one by one.`;
+  const { source } = run.options;
+  const from = source === undefined ? other.name : `${source.location}/${source.cluster}/${other.name}`;
+  return `The newest other backup that has ${what} is ${other.name}: add \`--from ${from}\`.`;
+}
+
+/**
+ * Records in the bucket that a restore of this backup returned wrong data. The mark is permanent.
+ * @param why a clause
+ */
+export const markDamaged = (run: BucketRun, name: string, why: string): Promise<void> =>
+  writeDamageMark(run, name, { why, by: 'restore' });
+
+/** If the bucket refuses the write, the report gets a note. */
+async function writeDamageMark(run: BucketRun, name: string, damage: BackupDamage): Promise<void> {
+  if (run.isReadOnly || run.options.dryRun) return;
+  try {
+    await run.writeJson(`${name}/${BACKUP_OBJECTS.damaged}`, { format: 1, at: new Date().toISOString(), ...damage });
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    run.notes.push(`The bucket does not know yet that the backup ${name} is damaged. ${error.problem.message}`);
+    return;
+  }
+  await publishBackupMetrics(run);
+}

@@ -1,0 +1,68 @@
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { DeployError } from '../../base/error.ts';
+import type { BucketRun } from './bucket-run.ts';
+import { type Backup, coversDatabases, isManifestLost } from './starrocks/manifest.ts';
+
+/**
+ * Returns the backup that the user asks for. Without a name, that is this cluster's newest. If this cluster has none,
+ * as after the loss of all machines, it is the newest of the only other cluster that has backups there, and the run
+ * says so.
+ * @param from the backup's name; '' for the newest
+ * @param among selects suitable backups; by default those with all databases that cluster.yaml chooses
+ * @throws DeployError E_RESTORE if there is no such backup, or if several other clusters have backups there
+ */
+export async function chooseBackup(run: BucketRun, from: string, among?: (one: Backup) => boolean): Promise<Backup> {
+  const { source, desired, databases } = run.options;
+  const all = await run.backups();
+  const whole = all.find(({ cluster_snapshot: path }) => path !== undefined);
+  if (whole !== undefined) throw onlyClusterSnapshotError(whole);
+  const name = source?.name ?? from;
+  const wanted = databases ?? (source === undefined ? desired.cluster.backup?.databases : undefined);
+  // After the loss of a cluster, a scheduled run may have backed up its empty replacement.
+  const withData = all.filter(one => Object.keys(one.databases).length > 0);
+  const fitting = among === undefined ? withData.filter(one => coversDatabases(one.chosen, wanted)) : all.filter(among);
+  const found =
+    name === '' ? newestBackup(fitting.length > 0 ? fitting : withData) : all.find(one => one.name === name);
+  if (found === undefined) throw noSuchBackupError(run, name);
+  const lost = all.slice(0, all.indexOf(found)).find(isManifestLost);
+  if (lost !== undefined && name === '') run.undone.push(`The newer backup ${lost.name} has lost its manifest.`);
+  if (found.foreign === true && source === undefined)
+    run.notes.push(
+      `Another cluster of this name, or an earlier one on these machines, has made the backup ${found.name}.`,
+    );
+  if (among === undefined && !coversDatabases(found.chosen, wanted))
+    run.undone.push(`The backup ${found.name} was made of ${abbreviateList(found.chosen ?? [], 5)} only.`);
+  return found;
+}
+
+function newestBackup(all: readonly Backup[]): Backup | undefined {
+  const own = all.find(one => one.foreign !== true);
+  if (own !== undefined) return own;
+  const ids = [...new Set(all.flatMap(({ cluster_id: id }) => id ?? []))];
+  if (ids.length <= 1) return all[0];
+  const each = ids.map(id => `${all.find(one => one.cluster_id === id)?.name} of the cluster with the id ${id}`);
+  throw new DeployError({
+    code: 'E_RESTORE',
+    message: `${ids.length} other clusters of this name have backups there. The newest are ${each.join(', and ')}.`,
+    hint: 'Name the one that you mean with `--from`. SHOW FRONTENDS tells the id of a cluster.',
+  });
+}
+
+function noSuchBackupError({ options: { source } }: BucketRun, name: string): DeployError {
+  const of = source === undefined ? 'this cluster' : source.cluster;
+  return new DeployError({
+    code: 'E_RESTORE',
+    message: name === '' ? `The bucket has no backup of ${of}.` : `The bucket has no backup ${name}.`,
+    hint:
+      source === undefined
+        ? '`npm run backup -- --list` shows the backups. Check `backup.location` in cluster.yaml, and the name of the cluster.'
+        : 'Write `backup.location` of the other cluster, a slash and its name. `npm run restore` with only `--from` shows its backups.',
+  });
+}
+
+const onlyClusterSnapshotError = ({ cluster_snapshot: path }: Backup): DeployError =>
+  new DeployError({
+    code: 'E_RESTORE',
+    message: `The data of this cluster is on object storage, so there is only a snapshot of the whole cluster, in ${path}.`,
+    hint: 'For a table dropped since yesterday, try RECOVER TABLE. For a lost cluster, follow "Restore the cluster" on StarRocks\' page "Cluster Snapshot".',
+  });

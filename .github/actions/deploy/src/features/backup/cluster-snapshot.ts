@@ -1,0 +1,94 @@
+import { propertyList, sqlLiteral, sqlName } from '../../remote/starrocks/quoting.ts';
+import { SqlFailure } from '../../remote/starrocks/sql-failure.ts';
+import type { VolumeSettings } from '../../remote/starrocks/storage-volume.ts';
+import { publishBackupMetrics } from './backup-metrics.ts';
+import { type BucketRun, utcMinuteText } from './bucket-run.ts';
+import { finalizeBackup } from './new-backup.ts';
+import { repositoryProperties } from './starrocks/backup-repository.ts';
+import type { ClusterSql } from './starrocks/cluster-sql.ts';
+import { type Backup, backupName } from './starrocks/manifest.ts';
+
+/**
+ * StarRocks cannot back up tables on object storage, but it can take snapshots of the whole cluster by itself. This
+ * switches them on, and records the newest one in the bucket, so that its age is reported like that of a backup.
+ */
+export async function snapshotCluster(run: BucketRun): Promise<void> {
+  const { connected, options, notes } = run;
+  const { bucket, sql, settings } = connected;
+  run.plan([{ title: 'keep snapshots of the cluster', reason: 'its data is on object storage' }]);
+  run.headline = `StarRocks would keep a snapshot of the cluster in ${settings.location}`;
+  const before = await run.backups();
+  if (options.dryRun) return;
+  await run.tryBucket();
+  await run.runSteps([settings], 'E_BACKUP', async () => {
+    await run.underLock(() => enableClusterSnapshots(sql, settings, bucket.isByPath));
+    const newest = await newestClusterSnapshot(sql);
+    if (newest === null) {
+      notes.push('StarRocks makes the first snapshot within half an hour. Run this again then.');
+      return 'switched on, without a snapshot yet';
+    }
+    const name = backupName(newest.made);
+    if (before.every(one => one.name !== name))
+      await finalizeBackup(run, { name, repository: '', missing: [], cluster_snapshot: newest.path }, new Map());
+    await deleteOlderSnapshotRecords(run, before, name);
+    return `as of ${utcMinuteText(newest.made.toISOString())}`;
+  });
+  run.headline = `StarRocks keeps a snapshot of the cluster in ${settings.location}`;
+  notes.push(SNAPSHOT_LIMITS_NOTE);
+  await publishBackupMetrics(run);
+  run.doing(null);
+}
+
+/** StarRocks keeps only the newest snapshot. */
+async function deleteOlderSnapshotRecords(
+  { connected: { bucket } }: BucketRun,
+  before: readonly Backup[],
+  newest: string,
+): Promise<void> {
+  for (const one of before)
+    if (one.cluster_snapshot !== undefined && one.name !== newest && one.foreign !== true) await bucket.retire(one);
+  await bucket.deleteRetired();
+}
+
+const SNAPSHOT_LIMITS_NOTE =
+  'A cluster snapshot saves a lost cluster, and no single table. It holds the metadata: the data stays where it is, so protect that bucket too.';
+
+/** Where the snapshots go. The data stays in its own volume. */
+const VOLUME = sqlName('backup_volume');
+
+/**
+ * Makes StarRocks write snapshots of a cluster whose data is on object storage into the bucket, about every half an hour.
+ * @throws SqlFailure without the keys
+ */
+async function enableClusterSnapshots(sql: ClusterSql, settings: VolumeSettings, isByPath: boolean): Promise<void> {
+  const properties = propertyList({ enabled: 'true', ...repositoryProperties(settings, isByPath) });
+  const volume = `TYPE = S3 LOCATIONS = (${sqlLiteral(settings.location)}) PROPERTIES (${properties})`;
+  try {
+    await sql.query(`CREATE STORAGE VOLUME IF NOT EXISTS ${VOLUME} ${volume}`);
+    // The volume may already exist with older keys.
+    await sql.query(`ALTER STORAGE VOLUME ${VOLUME} SET (${properties})`);
+    await sql.query(`ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME ${VOLUME}`);
+  } catch (error) {
+    // They are on already (ClusterSnapshotAnalyzer.java). Switching them off first would delete the snapshot.
+    if (error instanceof SqlFailure && /snapshot has been turn(ed)? on/i.test(error.message)) return;
+    throw error instanceof SqlFailure ? error.without(Object.values(settings.secrets ?? {})) : error;
+  }
+}
+
+export interface ClusterSnapshot {
+  readonly made: Date;
+  /** Where StarRocks finds it, for a restore. */
+  readonly path: string;
+}
+
+/** Returns the snapshot that StarRocks keeps; null before the first one. */
+async function newestClusterSnapshot(sql: ClusterSql): Promise<ClusterSnapshot | null> {
+  const rows = await sql.query(
+    'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots',
+  );
+  const all = rows.flatMap(({ found = '', place = '' }) => {
+    const ms = Number(/_(\d+)$/.exec(found)?.[1]);
+    return ms > 0 ? [{ made: new Date(ms), path: place }] : [];
+  });
+  return all.toSorted((a, b) => b.made.getTime() - a.made.getTime())[0] ?? null;
+}

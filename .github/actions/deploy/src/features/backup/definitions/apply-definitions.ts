@@ -1,0 +1,172 @@
+import { joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
+import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import { parseDataTables, SHOW_PROC_DBS, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
+import type { ClusterSql } from '../starrocks/cluster-sql.ts';
+import { readExistingTables } from '../starrocks/restore-database.ts';
+import {
+  type Accounts,
+  accountChanges,
+  defaultRolesStatement,
+  grantChanges,
+  loginSettingChanges,
+  missingUsers,
+  NO_ACCOUNTS,
+  readAccounts,
+  readLoginSettings,
+} from './accounts.ts';
+import {
+  type ClusterDefinitions,
+  collectingRefusals,
+  readNameOnlyObjects,
+  type UnreadDefinition,
+  unreadDefinitionText,
+} from './definitions.ts';
+import { userIdentitySql } from './grants.ts';
+import { readResourceGroups, resourceGroupChanges } from './resource-groups.ts';
+import { routineLoadNote } from './routine-loads.ts';
+import { type DefinitionChange, type Queryable, refusedChangeText, sendChangesWithRetry } from './send-changes.ts';
+import { readTableSettings, tableSettingChanges } from './table-settings.ts';
+import { readVariables, variableChanges } from './variables.ts';
+import { createViewChange, hasHiddenPassword, viewName } from './views.ts';
+
+interface TargetCluster {
+  readonly sql: Pick<ClusterSql, 'query' | 'close'>;
+  /** How many BEs can hold a replica. */
+  readonly backends: number;
+  /** An earlier run has begun this restore. */
+  readonly isResumed: boolean;
+}
+
+/** Reads the cluster, and returns the changes that it still needs for one kind of definition. */
+type FindChanges = (wanted: ClusterDefinitions, into: TargetCluster) => Promise<DefinitionChange[]>;
+
+/** Skips the read if no account is wanted, because reading may need a privilege. */
+const presentAccounts = async ({ accounts }: ClusterDefinitions, sql: Queryable) =>
+  accounts.users.length + accounts.grants.length === 0 ? NO_ACCOUNTS : readAccounts(sql);
+
+/**
+ * In the order of restoring: each kind depends only on earlier ones. Materialized views need the time zone variable.
+ */
+const KINDS: Readonly<Record<string, FindChanges>> = {
+  'global variables': async ({ variables }, { sql }) => variableChanges(variables, await readVariables(sql)),
+  databases: async ({ databases }, { sql }) => {
+    const present = await readExistingTables(sql);
+    return databases
+      .filter(name => !present.has(name))
+      .map(name => ({ what: `the database ${name}`, statements: [`CREATE DATABASE IF NOT EXISTS ${sqlName(name)}`] }));
+  },
+  'replicas and colocation': lackingSettings,
+  'users and roles': async (wanted, { sql }) => accountChanges(wanted.accounts, await presentAccounts(wanted, sql)),
+  'resource groups': async ({ groups }, { sql }) =>
+    groups.length === 0 ? [] : resourceGroupChanges(groups, await readResourceGroups(sql)),
+  views: async ({ views }, { sql, backends }) => {
+    const present = await readExistingTables(sql);
+    return views
+      .filter(view => !hasHiddenPassword(view) && present.get(view.database)?.includes(view.table) !== true)
+      .map(view => createViewChange(view, backends));
+  },
+  grants: async (wanted, { sql }) => grantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
+  'default roles and properties of users': async (wanted, { sql }) => {
+    const names = new Set(wanted.habits.map(({ user }) => userIdentitySql(user)));
+    const users = (await presentAccounts(wanted, sql)).users.filter(user => names.has(userIdentitySql(user)));
+    return loginSettingChanges(wanted.habits, await readLoginSettings(sql, users));
+  },
+};
+
+async function lackingSettings(
+  { tables }: ClusterDefinitions,
+  { sql, backends }: TargetCluster,
+): Promise<DefinitionChange[]> {
+  const changes: DefinitionChange[] = [];
+  for (const { DbId: id = '', DbName: database = '' } of await sql.query(SHOW_PROC_DBS)) {
+    const wanted = new Map(tables.filter(one => one.database === database).map(one => [one.table, one]));
+    if (wanted.size === 0) continue;
+    for (const table of parseDataTables(database, id, await sql.query(showTablesStatement(id)))) {
+      const then = wanted.get(table.table);
+      if (then === undefined) continue;
+      const replicas = Math.min(then.replicas, backends);
+      changes.push(...tableSettingChanges({ ...then, replicas }, await readTableSettings(sql, table)));
+    }
+  }
+  return changes;
+}
+
+/**
+ * Creates the definitions of `wanted` that the cluster lacks, and verifies them. Removes nothing, so it may run twice.
+ * @returns a sentence about each definition that differs from the backup
+ */
+export async function applyDefinitions(
+  wanted: ClusterDefinitions,
+  into: TargetCluster,
+  doing: (what: string) => void,
+): Promise<string[]> {
+  const { sql } = into;
+  const untold: UnreadDefinition[] = [];
+  const attempt = collectingRefusals(untold);
+  const before = await attempt({ what: 'users' }, wanted.accounts, () => presentAccounts(wanted, sql));
+  const undone: string[] = [];
+  for (const [kind, lacking] of Object.entries(KINDS)) {
+    doing(`restoring ${kind}`);
+    undone.push(...(await attempt({ what: kind }, [], () => applyAndVerify(sql, () => lacking(wanted, into)))));
+  }
+  return [
+    ...untold.map(({ what, why }) => `The ${what} did not come back: ${why}.`),
+    ...undone,
+    ...passwordNotes(wanted.accounts, before, into),
+    ...fewerReplicas(wanted, into.backends),
+    ...(await manualStepNotes(wanted, sql)),
+  ];
+}
+
+async function applyAndVerify(sql: Queryable, lacking: () => Promise<DefinitionChange[]>): Promise<string[]> {
+  const changes = await lacking();
+  if (changes.length === 0) return [];
+  const refused = await sendChangesWithRetry(sql, changes);
+  const unseen = (await lacking()).filter(({ what }) => !refused.some(one => one.what === what));
+  return [
+    ...refused.map(refusedChangeText),
+    ...unseen.map(({ what }) => `StarRocks took ${what}, but does not show it.`),
+  ];
+}
+
+function passwordNotes(wanted: Accounts, before: Accounts, { isResumed }: TargetCluster): string[] {
+  const all = wanted.users.filter(({ login, name }) => login === 'password' && name !== 'root').map(userIdentitySql);
+  const made = missingUsers(wanted, before).map(userIdentitySql);
+  const earlier = isResumed ? all.filter(user => !made.includes(user)) : [];
+  return [
+    ...lockedUserNotes(all.filter(user => made.includes(user))),
+    ...(earlier.length === 0
+      ? []
+      : [`Users whom an earlier run has made need new passwords. Check ${earlier.join(', ')}.`]),
+  ];
+}
+
+export const lockedUserNotes = (users: readonly string[]): string[] =>
+  users.length === 0 ? [] : [`These users cannot log in before they get new passwords: ${users.join(', ')}.`];
+
+function fewerReplicas({ tables }: ClusterDefinitions, backends: number): string[] {
+  const names = tables.filter(({ replicas }) => replicas > backends).map(one => `${one.database}.${one.table}`);
+  return names.length === 0
+    ? []
+    : [`The cluster has ${plural(backends, 'living BE')}, so ${joinWithAnd(names)} got fewer replicas than before.`];
+}
+
+async function manualStepNotes(wanted: ClusterDefinitions, sql: Queryable): Promise<string[]> {
+  const { accounts, habits, databases, views, loads, notKept, untold } = wanted;
+  const there = notKept.length === 0 ? [] : await readNameOnlyObjects(sql, databases, collectingRefusals([]));
+  const gone = notKept.filter(({ what }) => !there.some(one => one.what === what));
+  const inactive = accounts.users.filter(user =>
+    habits.some(one => one.defaultRoles === null && userIdentitySql(one.user) === userIdentitySql(user)),
+  );
+  return [
+    ...untold.map(unreadDefinitionText),
+    ...inactive.map(
+      user =>
+        `The backup does not know the default roles of ${userIdentitySql(user)}, so it gave none. To put all in force: ${defaultRolesStatement(user, user.roles)};`,
+    ),
+    ...accounts.otherRights.map(text => `This right did not come back: ${text}.`),
+    ...views.filter(hasHiddenPassword).map(view => `The backup has no password of ${viewName(view)}. Create it again.`),
+    ...gone.map(({ what }) => `The backup has only the name of ${what}. Create it again.`),
+    ...loads.map(routineLoadNote),
+  ];
+}

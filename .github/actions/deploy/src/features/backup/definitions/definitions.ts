@@ -1,0 +1,231 @@
+import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import {
+  parseDataTables,
+  SHOW_PROC_DBS,
+  STATISTICS_DATABASE,
+  showTablesStatement,
+} from '../../../remote/starrocks/replicas.ts';
+import type { ClusterSql } from '../starrocks/cluster-sql.ts';
+import { isProofDatabase } from '../starrocks/proof-database.ts';
+import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
+import { type Grant, isGrantOnTable } from './grants.ts';
+import { groupLimitedToDatabases, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
+import { type RoutineLoad, readRoutineLoads } from './routine-loads.ts';
+import { isSqlRefusal, type Queryable, sqlRefusalReason } from './send-changes.ts';
+import { readTableSettings, showCreateTable, type TableName, type TableSettings } from './table-settings.ts';
+import { changedVariables, readVariables, type Variables } from './variables.ts';
+import type { ViewDefinition } from './views.ts';
+
+/** The definitions that StarRocks' snapshots omit, as a backup stores them. */
+export interface ClusterDefinitions {
+  readonly accounts: Accounts;
+  readonly habits: readonly LoginSettings[];
+  readonly groups: readonly ResourceGroup[];
+  readonly variables: Variables;
+  /** Includes databases without data. */
+  readonly databases: readonly string[];
+  readonly tables: readonly TableSettings[];
+  /** The oldest first. */
+  readonly views: readonly ViewDefinition[];
+  readonly loads: readonly RoutineLoad[];
+  readonly notKept: readonly NameOnlyObject[];
+  readonly untold: readonly UnreadDefinition[];
+}
+
+/** A definition that StarRocks refused to show. */
+export interface UnreadDefinition extends NameOnlyObject {
+  readonly why: string;
+}
+
+export const unreadDefinitionText = ({ what, why }: UnreadDefinition): string => `The backup has no ${what}: ${why}.`;
+
+/** Runs `read`. If StarRocks refuses, returns `otherwise`, so that the caller can continue. */
+type Attempt = <T>(about: NameOnlyObject, otherwise: T, read: () => Promise<T>) => Promise<T>;
+
+/** @param untold the list to which refusals are appended */
+export const collectingRefusals =
+  (untold: UnreadDefinition[]): Attempt =>
+  (about, otherwise, read) =>
+    read().catch(error => {
+      if (!isSqlRefusal(error)) throw error;
+      // Somebody has dropped it meanwhile.
+      const isGone = about.database !== undefined && error.fault === 'does-not-exist';
+      if (!isGone) untold.push({ ...about, why: sqlRefusalReason(error) });
+      return otherwise;
+    });
+
+/** Closes the session of `sql` several times, so nothing else may use it meanwhile. */
+export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>): Promise<ClusterDefinitions> {
+  const untold: UnreadDefinition[] = [];
+  const attempt = collectingRefusals(untold);
+  const accounts = await attempt({ what: 'users, roles and grants' }, NO_ACCOUNTS, () => readAccounts(sql));
+  const habits = await attempt({ what: 'properties of users' }, [], () => readLoginSettings(sql, accounts.users));
+  const groups = await attempt({ what: 'resource groups' }, [], () => readResourceGroups(sql));
+  const variables = await attempt({ what: 'global variables' }, {}, async () =>
+    changedVariables(sql, await readVariables(sql)),
+  );
+  const { databases, tables, views } = await readObjects(sql, attempt);
+  const notKept = await readNameOnlyObjects(sql, databases, attempt);
+  // Read routine loads last, so that their offsets are as close to the snapshots as possible.
+  const loads: RoutineLoad[] = [];
+  for (const database of databases)
+    loads.push(
+      ...(await attempt({ what: `routine loads of ${database}`, database }, [], () => readRoutineLoads(sql, database))),
+    );
+  // With this variable every session has all roles active, so the default roles cannot be seen.
+  const hasAllRoles = variables['activate_all_roles_on_login'] === 'true';
+  const known = hasAllRoles ? habits.map(one => ({ ...one, defaultRoles: [] })) : habits;
+  return { accounts, habits: known, groups, variables, databases, tables, views, loads, notKept, untold };
+}
+
+const isOfStarRocks = (database: string): boolean =>
+  [STATISTICS_DATABASE, 'information_schema', 'sys'].includes(database);
+
+async function readObjects(
+  sql: Queryable,
+  attempt: Attempt,
+): Promise<Pick<ClusterDefinitions, 'databases' | 'tables' | 'views'>> {
+  const databases: string[] = [];
+  const tables: TableSettings[] = [];
+  const views = new Map<number, ViewDefinition>();
+  for (const { DbId: id = '', DbName: database = '' } of await sql.query(SHOW_PROC_DBS)) {
+    if (isOfStarRocks(database) || isProofDatabase(database)) continue;
+    databases.push(database);
+    const about = (table: string): NameOnlyObject => ({ what: `definition of ${database}.${table}`, database });
+    const rows = await attempt({ what: `views of ${database}`, database }, [], () =>
+      sql.query(showTablesStatement(id)),
+    );
+    for (const one of parseDataTables(database, id, rows).filter(({ materialized }) => !materialized))
+      await attempt(about(one.table), 0, async () => tables.push(await readTableSettings(sql, one)));
+    for (const { TableId: at, TableName: table = '', Type: type = '' } of rows.filter(row => row['Type'] !== 'OLAP')) {
+      const text = await attempt(about(table), null, () => showCreateTable(sql, { database, table }));
+      if (text !== null) views.set(Number(at), { database, table, type, text });
+    }
+  }
+  return { databases, tables, views: [...views].toSorted(([a], [b]) => a - b).map(([, view]) => view) };
+}
+
+export async function readNameOnlyObjects(
+  sql: Queryable,
+  databases: readonly string[],
+  attempt: Attempt,
+): Promise<NameOnlyObject[]> {
+  const found: NameOnlyObject[] = [];
+  for (const [kind, read] of Object.entries(NAME_ONLY_READERS))
+    found.push(...(await attempt({ what: `list of ${kind}` }, [], () => read(sql))));
+  for (const database of databases) {
+    const about = { what: `list of the functions of ${database}`, database };
+    found.push(...(await attempt(about, [], () => readFunctions(sql, database))));
+  }
+  return found;
+}
+
+/** An object of which a backup has only the name, because StarRocks hides its secrets or would start it at once. */
+interface NameOnlyObject {
+  /** The name in messages, such as `the pipe sales.from_s3`. */
+  readonly what: string;
+  /** Absent if the object belongs to the whole cluster. */
+  readonly database?: string;
+}
+
+/** One reader for each kind of object. */
+export const NAME_ONLY_READERS: Readonly<Record<string, (sql: Queryable) => Promise<NameOnlyObject[]>>> = {
+  'external catalogs': async sql =>
+    (await sql.query('SHOW CATALOGS')).flatMap(({ Catalog: name, Type: type }) =>
+      type === 'Internal' ? [] : { what: `the external catalog ${name}` },
+    ),
+  'global functions': async sql =>
+    (await sql.query('SHOW GLOBAL FUNCTIONS')).map(row => ({ what: `the global function ${Object.values(row)[0]}` })),
+  'scheduled tasks': async sql =>
+    (await sql.query('SELECT TASK_NAME, SCHEDULE, `DATABASE`, DEFINITION FROM information_schema.tasks')).flatMap(
+      ({ TASK_NAME: name = '', SCHEDULE: schedule = '', DATABASE: database = '', DEFINITION: text }) =>
+        // A materialized view makes its own task.
+        !schedule.startsWith('PERIODICAL') || /^mv-\d+$/.test(name)
+          ? []
+          : { what: `the task ${name} (${schedule}: ${text})`, ...(database !== '' && { database }) },
+    ),
+  pipes: async sql =>
+    (await sql.query('SELECT DATABASE_NAME, PIPE_NAME FROM information_schema.pipes')).map(
+      ({ DATABASE_NAME: database = '', PIPE_NAME: name }) => ({ what: `the pipe ${database}.${name}`, database }),
+    ),
+};
+
+/** Functions can be restored only with the snapshot of a whole database, and only from StarRocks 3.4 on. */
+const readFunctions = async (sql: Queryable, database: string): Promise<NameOnlyObject[]> =>
+  (await sql.query(`SHOW FUNCTIONS FROM ${sqlName(database)}`)).map(row => ({
+    what: `the function ${database}.${Object.values(row)[0]}`,
+    database,
+  }));
+
+/** Returns the cluster-wide definitions and those of the wanted databases. */
+export function definitionsOfCluster(
+  all: ClusterDefinitions,
+  isWanted: (database: string) => boolean,
+): ClusterDefinitions {
+  const isIn = ({ database }: { readonly database?: string }): boolean => database === undefined || isWanted(database);
+  return {
+    ...all,
+    accounts: { ...all.accounts, grants: all.accounts.grants.filter(({ on }) => isIn(on)) },
+    groups: all.groups.map(group => groupLimitedToDatabases(group, isWanted)),
+    databases: all.databases.filter(isWanted),
+    tables: all.tables.filter(isIn),
+    views: all.views.filter(isIn),
+    loads: all.loads.filter(isIn),
+    notKept: all.notKept.filter(isIn),
+    untold: all.untold.filter(isIn),
+  };
+}
+
+export const NO_DEFINITIONS: ClusterDefinitions = {
+  accounts: NO_ACCOUNTS,
+  habits: [],
+  groups: [],
+  variables: {},
+  databases: [],
+  tables: [],
+  views: [],
+  loads: [],
+  notKept: [],
+  untold: [],
+};
+
+/** Returns the definitions of one database. Omits users and roles, which may have been dropped on purpose. */
+export function definitionsOfDatabase(all: ClusterDefinitions, name: string): ClusterDefinitions {
+  const own = definitionsOfCluster(all, database => database === name);
+  const groups = own.groups.flatMap(({ name: group, classifiers }) => {
+    const named = classifiers.filter(({ db }) => db !== undefined);
+    return named.length === 0 ? [] : { name: group, properties: {}, classifiers: named };
+  });
+  const otherRights = all.accounts.otherRights.filter(text => text.split(/[ .]/).includes(name));
+  return {
+    ...own,
+    habits: [],
+    variables: {},
+    groups,
+    notKept: own.notKept.filter(({ database }) => database === name),
+    accounts: { ...NO_ACCOUNTS, otherRights, grants: own.accounts.grants.filter(({ on }) => on.database === name) },
+  };
+}
+
+/**
+ * Returns the definitions of one table.
+ * @param among the tables and views that its database has now. If there are no others, grants on ALL TABLES may be gone
+ * too, and are included
+ */
+export function definitionsOfTable(
+  all: ClusterDefinitions,
+  { database, table }: TableName,
+  among: readonly string[],
+): ClusterDefinitions {
+  const { accounts, tables, loads, untold } = definitionsOfDatabase(all, database);
+  const isAlone = among.every(name => name === table);
+  const isOwn = (grant: Grant): boolean =>
+    isGrantOnTable(grant, database, table) || (isAlone && grant.on.kind === 'ALL TABLES');
+  return {
+    ...NO_DEFINITIONS,
+    untold,
+    accounts: { ...NO_ACCOUNTS, grants: accounts.grants.filter(isOwn) },
+    tables: tables.filter(one => one.table === table),
+    loads: loads.filter(one => one.table === table),
+  };
+}

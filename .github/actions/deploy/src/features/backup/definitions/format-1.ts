@@ -1,0 +1,72 @@
+import { splitStatements } from '../../../remote/starrocks/split-statements.ts';
+import { LOCKED_PASSWORD_HASH } from './accounts.ts';
+import { lockedUserNotes } from './apply-definitions.ts';
+import { type DefinitionChange, type Queryable, refusedChangeText, sendChanges } from './send-changes.ts';
+
+/** A backup of format 1 holds its definitions as SQL text, exactly as StarRocks displayed them. */
+const statementsIn = (text: string): string[] =>
+  // Strip the comments that precede a statement.
+  splitStatements(text).statements.map(({ sql }) => sql.replace(/^(--[^\n]*\n|\s)+/, ''));
+
+const firstLine = (statement: string): string => statement.split('\n', 1)[0] ?? '';
+
+/** The text of a routine load has no offsets, and would make the digit 0 the CSV escape character. */
+const isLoad = (statement: string): boolean => /^CREATE ROUTINE LOAD /.test(statement);
+
+/** Every cluster has root already, and only root may run these statements. */
+const isAboutRoot = (statement: string): boolean =>
+  /^(CREATE USER IF NOT EXISTS|GRANT 'root' TO|SET DEFAULT ROLE ALL TO) 'root'@'%'/.test(statement);
+
+const isGrant = ({ what }: DefinitionChange): boolean => /^GRANT /.test(what);
+
+const named = (statements: readonly string[], form: RegExp): string[] =>
+  statements.flatMap(statement => form.exec(statement)?.[1] ?? []);
+
+/**
+ * Sends the statements of a backup of format 1, except its routine loads. Existing objects stay as they are.
+ * @returns a sentence about each definition that differs from the backup
+ */
+export async function sendFormat1Statements(sql: Queryable, text: string): Promise<string[]> {
+  const all = statementsIn(text).filter(statement => !isAboutRoot(statement));
+  const before = new Set((await sql.query('SHOW ALL AUTHENTICATION')).map(({ UserIdentity: user }) => user));
+  const changes = all.filter(one => !isLoad(one)).map(one => ({ what: firstLine(one), statements: [one] }));
+  const first = await sendChanges(sql, changes);
+  // The text has grants before the objects that they refer to, so send refused grants again.
+  const refused = [...first.filter(one => !isGrant(one)), ...(await sendChanges(sql, first.filter(isGrant)))];
+  const sent = all.filter(one => !refused.some(({ statements }) => statements.includes(one)));
+  const withPassword = sent.filter(one => one.endsWith(` AS '${LOCKED_PASSWORD_HASH}'`));
+  const locked = named(withPassword, /^CREATE USER IF NOT EXISTS (.+) IDENTIFIED WITH /s);
+  const active = named(sent, /^SET DEFAULT ROLE ALL TO (.+)$/).filter(user => !before.has(user));
+  return [
+    ...refused.map(refusedChangeText),
+    ...lockedUserNotes(locked.filter(user => !before.has(user))),
+    ...(active.length === 0 ? [] : [`${ALL_ROLES} ${active.join(', ')}. SET DEFAULT ROLE chooses fewer.`]),
+    ...named(all, /^CREATE ROUTINE LOAD (\S+)/).map(
+      name => `The routine load ${name} did not come back: this backup does not know its offsets. Create it again.`,
+    ),
+  ];
+}
+
+const ALL_ROLES = 'This backup does not know default roles, so all their roles are in force at each login of';
+
+/**
+ * Returns the first line of each statement about a database, or about one of its tables.
+ * @param table null for the whole database
+ */
+export function format1StatementsAbout(text: string, database: string, table: string | null): string[] {
+  let used = '';
+  const isAbout = (statement: string): boolean => {
+    used = /^USE `(.*)`$/.exec(statement)?.[1] ?? used;
+    const line = firstLine(statement);
+    if (table !== null)
+      return (
+        line.includes(` ${database}.${table} TO `) ||
+        (used === database && isLoad(line) && line.split(/[ ,]/)[5] === table)
+      );
+    const isGrantOn = line.includes(` ${database}.`) || line.includes(` DATABASE ${database} `);
+    return /^GRANT /.test(line)
+      ? isGrantOn
+      : used === database && /^CREATE (MATERIALIZED|EXTERNAL|ROUTINE) /.test(line);
+  };
+  return statementsIn(text).filter(isAbout).map(firstLine);
+}

@@ -1,0 +1,123 @@
+import { sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+
+export interface UserName {
+  readonly name: string;
+  readonly host: string;
+  /** `host` is a name that StarRocks looks up. */
+  readonly isDomain: boolean;
+}
+
+export type Grantee = { readonly role: string } | { readonly user: UserName };
+
+/** The object that a privilege is granted on. */
+export interface GrantTarget {
+  /** In StarRocks' words: `TABLE`, `ALL VIEWS`, `SYSTEM`. */
+  readonly kind: string;
+  /** Absent if the object belongs to no database, or to all of them. */
+  readonly database?: string;
+  readonly name?: string;
+  /** Types of the arguments of a function. */
+  readonly takes?: string;
+  readonly user?: UserName;
+}
+
+/** One privilege on one object. */
+export interface Grant {
+  readonly privilege: string;
+  readonly on: GrantTarget;
+  readonly to: Grantee;
+  /** WITH GRANT OPTION */
+  readonly mayPassOn: boolean;
+}
+
+/** The rows of SHOW GRANTS FOR a user or a role, as data. */
+export interface ParsedGrants {
+  readonly roles: readonly string[];
+  readonly grants: readonly Grant[];
+  /** Rows whose meaning is not certain, or that are about an external catalog, in StarRocks' words. */
+  readonly others: readonly string[];
+}
+
+/** Reads `'ann'@'%'` or `'ann'@['example.com']`. @returns null for any other text */
+export function parseUserName(text: string): UserName | null {
+  const [, name, host, domain] = /^'([^']*)'@(?:'([^']*)'|\['([^']*)'\])$/.exec(text) ?? [];
+  return name === undefined ? null : { name, host: host ?? domain ?? '', isDomain: domain !== undefined };
+}
+
+export const userIdentitySql = ({ name, host, isDomain }: UserName): string =>
+  `${sqlLiteral(name)}@${isDomain ? `[${sqlLiteral(host)}]` : sqlLiteral(host)}`;
+
+export const granteeSql = (to: Grantee): string =>
+  'role' in to ? `ROLE ${sqlName(to.role)}` : `USER ${userIdentitySql(to.user)}`;
+
+/**
+ * Parses the rows of SHOW GRANTS, in which StarRocks does not quote object names. sys.grants_to_users is no
+ * alternative: it expands ALL TABLES into the tables that exist today.
+ */
+export function parseGrantRows(rows: readonly SqlRow[], to: Grantee): ParsedGrants {
+  const rights = { roles: [] as string[], grants: [] as Grant[], others: [] as string[] };
+  for (const { Grants: text = '', Catalog: catalog = '' } of rows) {
+    const roles = /^GRANT '(\w+(?:', '\w+)*)' TO /.exec(text)?.[1];
+    // The text omits its catalog. Sent as a statement, it would apply to StarRocks' internal tables.
+    const isExternal = !/^(NULL|default(_catalog)?)?$/.test(catalog);
+    const grants = isExternal ? null : readGrants(text, to);
+    if (roles !== undefined) rights.roles.push(...roles.split("', '"));
+    else if (grants !== null) rights.grants.push(...grants);
+    else rights.others.push(isExternal ? `${text}, in the catalog ${catalog}` : text);
+  }
+  return rights;
+}
+
+const GRANT = /^GRANT ([A-Z_ ,]+?) ON (.+) TO (?:ROLE|USER) \S+( WITH GRANT OPTION)?$/s;
+
+function readGrants(text: string, to: Grantee): Grant[] | null {
+  const [, list = '', object = '', option] = GRANT.exec(text) ?? [];
+  const privileges = list.split(', ');
+  const on = object === 'ALL DATABASES' ? databasesOrPipes(privileges) : readTarget(object);
+  // In a statement, `*` means every table, even when quoted.
+  if (on === null || on.name === '*') return null;
+  return privileges.map(privilege => ({ privilege, on, to, mayPassOn: option !== undefined }));
+}
+
+/** StarRocks also writes ALL DATABASES for all pipes. Both have the privileges ALTER and DROP. */
+function databasesOrPipes(privileges: readonly string[]): GrantTarget | null {
+  if (privileges.includes('USAGE')) return { kind: 'ALL PIPES' };
+  return privileges.some(one => /^CREATE /.test(one)) ? { kind: 'ALL DATABASES' } : null;
+}
+
+const IN_DATABASES = 'ALL (?:TABLES|VIEWS|MATERIALIZED VIEWS|FUNCTIONS|PIPES)';
+
+/** The forms of toString in StarRocks' *PEntryObject.java. The name of a database has no dot and no blank. */
+const TARGETS = [
+  '(?<kind>SYSTEM|ALL (?:CATALOGS|USERS|RESOURCES|RESOURCE GROUPS|GLOBAL FUNCTIONS|STORAGE VOLUMES|WAREHOUSES))',
+  `(?<kind>${IN_DATABASES}) IN ALL DATABASES`,
+  `(?<kind>${IN_DATABASES}) +IN DATABASE (?<database>\\S+)`,
+  '(?<kind>DATABASE) (?<database>\\S+)',
+  '(?<kind>TABLE|VIEW|MATERIALIZED VIEW|PIPE) (?<database>[^. ]+)\\.(?<name>.+)',
+  '(?<kind>FUNCTION) (?<name>\\w+)\\((?<takes>[\\w ,<>()]*)\\) in DATABASE (?<database>\\S+)',
+  '(?<kind>GLOBAL FUNCTION) (?<name>\\w+)\\((?<takes>[\\w ,<>()]*)\\)',
+  '(?<kind>CATALOG|RESOURCE GROUP|RESOURCE|STORAGE VOLUME|WAREHOUSE) (?<name>.+)',
+].map(form => new RegExp(`^${form}$`, 's'));
+
+function readTarget(text: string): GrantTarget | null {
+  const user = text.startsWith('USER ') ? parseUserName(text.slice('USER '.length)) : null;
+  if (user !== null) return { kind: 'USER', user };
+  const { kind, ...names } = TARGETS.map(form => form.exec(text)?.groups).find(Boolean) ?? {};
+  return kind === undefined ? null : { kind, ...names };
+}
+
+function targetText({ kind, database, name, takes, user }: GrantTarget): string {
+  if (user !== undefined) return `${kind} ${userIdentitySql(user)}`;
+  if (new RegExp(IN_DATABASES).test(kind))
+    return `${kind} IN ${database === undefined ? 'ALL DATABASES' : `DATABASE ${sqlName(database)}`}`;
+  const names = [database, name].filter(part => part !== undefined);
+  return names.length === 0 ? kind : `${kind} ${sqlName(...names)}${takes === undefined ? '' : `(${takes})`}`;
+}
+
+export const grantStatement = ({ privilege, on, to, mayPassOn }: Grant): string =>
+  `GRANT ${privilege} ON ${targetText(on)} TO ${granteeSql(to)}${mayPassOn ? ' WITH GRANT OPTION' : ''}`;
+
+/** Whether the right was granted on this table by its name. */
+export const isGrantOnTable = ({ on }: Grant, database: string, table: string): boolean =>
+  on.kind === 'TABLE' && on.database === database && on.name === table;

@@ -1,0 +1,110 @@
+import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+import type { DefinitionChange, Queryable } from './send-changes.ts';
+
+/** Says which queries belong to a group. `db` and `query_type` may have several values. */
+export type Classifier = Readonly<Record<string, readonly string[]>>;
+
+export interface ResourceGroup {
+  readonly name: string;
+  /** The properties that are set, in the form that CREATE RESOURCE GROUP takes. */
+  readonly properties: Readonly<Record<string, string>>;
+  readonly classifiers: readonly Classifier[];
+}
+
+/** Only VERBOSE shows the CPU share, which StarRocks requires to create a group. */
+export async function readResourceGroups(sql: Queryable): Promise<ResourceGroup[]> {
+  // A group has one row for each classifier.
+  const rows = await sql.query('SHOW VERBOSE RESOURCE GROUPS ALL');
+  return [...new Set(rows.map(({ name = '' }) => name))].map(name => {
+    const own = rows.filter(row => row['name'] === name);
+    const classifiers = own.map(({ classifiers: text = '' }) => readClassifier(text)).filter(canMatch);
+    return { name, properties: propertiesOf(own[0] ?? {}), classifiers };
+  });
+}
+
+/** StarRocks shows these values for properties that nobody has set, and refuses some of them in a statement. */
+const UNSET = /^\w+=(null|0|)$|^spill_mem_limit_threshold=100%$|^type=NORMAL$|^mem_pool=default_mem_pool$/i;
+
+function propertiesOf({ name, id: _id, classifiers: _classifiers, ...columns }: SqlRow): Record<string, string> {
+  // The weight of StarRocks' own group is the number of cores of the machines.
+  const isOfMachines = (key: string): boolean => name === 'default_wg' && key === 'cpu_weight';
+  const set = Object.entries(columns).filter(([key, value]) => !UNSET.test(`${key}=${value}`) && !isOfMachines(key));
+  return Object.fromEntries(set.map(([key, value]) => [key, rounded(value)]));
+}
+
+/** StarRocks shows 7% as 7.000000000000001%. */
+const rounded = (value: string): string =>
+  value.replace(/^[\d.]+(?=%$)/, number => String(Number(Number(number).toFixed(6))));
+
+/** Reads `(id=1, weight=1.0, user=ann, query_type in (INSERT, SELECT), db='a,b')`. */
+function readClassifier(text: string): Classifier {
+  const rules = text
+    .slice(1, -1)
+    .split(/, (?=\w+(?:=| in \())/)
+    .flatMap((rule): [string, string[]][] => {
+      const [, key = '', value = ''] = /^(\w+)(?:=| in )(.*)$/s.exec(rule) ?? [];
+      if (key === 'id' || key === 'weight') return [];
+      if (key === 'query_type') return [[key, value.slice(1, -1).toLowerCase().split(', ')]];
+      if (key !== 'db') return [[key, [value]]];
+      // StarRocks goes on naming a database that was dropped, as `unknown`.
+      const databases = value.slice(1, -1).split(',');
+      return [[key, databases.filter(name => name !== 'unknown').toSorted()]];
+    });
+  return Object.fromEntries(rules);
+}
+
+/** StarRocks' own groups have a classifier without a rule. */
+const canMatch = (classifier: Classifier): boolean =>
+  Object.keys(classifier).length > 0 && classifier['db']?.length !== 0;
+
+/** Returns the group without its rules for other databases than these. */
+export const groupLimitedToDatabases = (
+  group: ResourceGroup,
+  isWanted: (database: string) => boolean,
+): ResourceGroup => ({
+  ...group,
+  classifiers: group.classifiers
+    .map(one => (one['db'] === undefined ? one : { ...one, db: one['db'].filter(isWanted) }))
+    .filter(canMatch),
+});
+
+function classifierText(classifier: Classifier): string {
+  const rules = Object.entries(classifier).map(([key, values]) =>
+    key === 'query_type'
+      ? `${sqlName(key)} IN (${values.map(value => sqlLiteral(value)).join(', ')})`
+      : `${sqlName(key)} = ${sqlLiteral(values.join(','))}`,
+  );
+  return `(${rules.join(', ')})`;
+}
+
+/** Returns the changes that create missing groups and update existing ones. The databases must exist. */
+export function resourceGroupChanges(
+  wanted: readonly ResourceGroup[],
+  present: readonly ResourceGroup[],
+): DefinitionChange[] {
+  return wanted.flatMap(group => {
+    const now = present.find(({ name }) => name === group.name);
+    // A group cannot be created from classifiers alone.
+    if (now === undefined && Object.keys(group.properties).length === 0) return [];
+    const statements = now === undefined ? [createStatement(group)] : alterStatements(group, now);
+    return statements.map(statement => ({ what: `the resource group ${group.name}`, statements: [statement] }));
+  });
+}
+
+function createStatement({ name, properties, classifiers }: ResourceGroup): string {
+  const to = classifiers.length === 0 ? '' : ` TO ${classifiers.map(classifierText).join(', ')}`;
+  return `CREATE RESOURCE GROUP IF NOT EXISTS ${sqlName(name)}${to} WITH (${propertyList(properties)})`;
+}
+
+function alterStatements({ name, properties, classifiers }: ResourceGroup, now: ResourceGroup): string[] {
+  const other = Object.entries(properties).filter(([key, value]) => now.properties[key] !== value);
+  const known = now.classifiers.map(classifierText);
+  const added = classifiers.map(classifierText).filter(text => !known.includes(text));
+  return [
+    ...(other.length === 0
+      ? []
+      : [`ALTER RESOURCE GROUP ${sqlName(name)} WITH (${propertyList(Object.fromEntries(other))})`]),
+    ...(added.length === 0 ? [] : [`ALTER RESOURCE GROUP ${sqlName(name)} ADD ${added.join(', ')}`]),
+  ];
+}

@@ -1,0 +1,83 @@
+import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { isSqlRefusal, type Queryable } from './send-changes.ts';
+import type { TableName } from './table-settings.ts';
+
+type Properties = Readonly<Record<string, string>>;
+
+/**
+ * A restore never creates a routine load: a new job runs at once, and only the user knows the topic's current state.
+ */
+export interface RoutineLoad extends TableName {
+  readonly name: string;
+  /** `RUNNING`, `PAUSED` or `NEED_SCHEDULE` */
+  readonly state: string;
+  /** By partition of the topic: the last offset that was loaded, or a word such as `OFFSET_BEGINNING`. */
+  readonly progress: Properties;
+  /** null if StarRocks does not show it, as for Pulsar. */
+  readonly job: Job | null;
+}
+
+interface Job {
+  /** Separators, COLUMNS, PARTITION and WHERE, in SQL. */
+  readonly clauses: string;
+  readonly properties: Properties;
+  readonly kafka: Properties;
+}
+
+export async function readRoutineLoads(sql: Queryable, database: string): Promise<RoutineLoad[]> {
+  const loads: RoutineLoad[] = [];
+  for (const row of await sql.query(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`)) {
+    const { Name: name = '', TableName: table = '', State: state = '', Progress: progress = '' } = row;
+    const offsets = [...progress.matchAll(/"([^"]+)":"?([^",}]+)/g)].map(([, partition, offset]) => [
+      partition,
+      offset,
+    ]);
+    const load = { database, table, name };
+    loads.push({ ...load, state, progress: Object.fromEntries(offsets), job: await readJob(sql, load) });
+  }
+  return loads;
+}
+
+async function readJob(sql: Queryable, { database, table, name }: TableName & { name: string }): Promise<Job | null> {
+  const rows = await sql.query(`SHOW CREATE ROUTINE LOAD ${sqlName(database, name)}`).catch(error => {
+    if (!isSqlRefusal(error)) throw error;
+    return [];
+  });
+  const [, text = ''] = Object.values(rows[0] ?? {});
+  const rest = text.slice(text.indexOf(` on ${table}`) + ` on ${table}`.length);
+  const [, clauses, properties = '', kafka = ''] = /^,?(.*)\nPROPERTIES\n(.*)\nFROM KAFKA\n(.*)$/s.exec(rest) ?? [];
+  if (clauses === undefined) return null;
+  return { clauses: clauses.trim(), properties: pairsIn(properties), kafka: pairsIn(kafka) };
+}
+
+/** Each property is on its own line, and StarRocks escapes nothing in a value. */
+function pairsIn(text: string): Properties {
+  const pairs = [...text.matchAll(/^"([^"]+)"="(.*?)"(?=,\n"|\n\))/gms)].map(([, key = '', value = '']) => {
+    // StarRocks shows the number of the character, and CREATE would take its first digit for the character.
+    const isByte = /^(enclose|escape)$/.test(key) && /^\d+$/.test(value);
+    return [key, isByte ? String.fromCharCode(Number(value)).replace('\0', '') : value];
+  });
+  return Object.fromEntries(pairs.filter(([, value]) => value !== ''));
+}
+
+/** The offset at which a new job continues (KafkaProgress.java). */
+const nextOffset = (last: string): string =>
+  last === 'OFFSET_ZERO' ? '0' : /^\d+$/.test(last) ? String(BigInt(last) + 1n) : last;
+
+/** Returns a note that helps the user restart the load at the offsets that it had when the backup began. */
+export function routineLoadNote({ database, table, name, state, progress, job }: RoutineLoad): string {
+  const stopped = `The routine load ${database}.${name} did not come back${state === 'PAUSED' ? '; it was paused' : ''}.`;
+  if (job === null) return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;
+  const offsets = Object.keys(progress).length > 0 && {
+    kafka_partitions: Object.keys(progress).join(','),
+    kafka_offsets: Object.values(progress).map(nextOffset).join(','),
+  };
+  const clauses = job.clauses === '' ? '' : ` ${job.clauses.replaceAll('\n', ' ')}`;
+  const statement = `CREATE ROUTINE LOAD ${sqlName(database, name)} ON ${sqlName(table)}${clauses} PROPERTIES (${propertyList(job.properties)}) FROM KAFKA (${propertyList({ ...job.kafka, ...offsets })});`;
+  const secrets = /\*{3}/.test(statement) ? ', with its secrets in place of the asterisks' : '';
+  const from =
+    offsets === false
+      ? 'It had no offsets yet. This starts it'
+      : 'It may load again what came between the start of the backup and its snapshot. This starts it at the offsets of the backup';
+  return `${stopped} ${from}${secrets}: ${statement}`;
+}

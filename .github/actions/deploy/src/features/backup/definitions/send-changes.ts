@@ -1,0 +1,48 @@
+import { isTransientFault, SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sql-failure.ts';
+import type { ClusterSql } from '../starrocks/cluster-sql.ts';
+
+export type Queryable = Pick<ClusterSql, 'query'>;
+
+/** The statements that restore one definition. They are safe to send twice. */
+export interface DefinitionChange {
+  /** The name in messages, such as `the view sales.by_day`. */
+  readonly what: string;
+  readonly statements: readonly string[];
+}
+
+export interface RefusedChange extends DefinitionChange {
+  /** StarRocks' reason, as a clause. */
+  readonly why: string;
+}
+
+/** Sends the changes in order, and returns those that StarRocks refused. A refusal does not stop the others. */
+export async function sendChanges(sql: Queryable, changes: readonly DefinitionChange[]): Promise<RefusedChange[]> {
+  const refused: RefusedChange[] = [];
+  for (const change of changes) {
+    try {
+      for (const statement of change.statements) await sql.query(statement);
+    } catch (error) {
+      if (!isSqlRefusal(error)) throw error;
+      if (error.fault !== 'already-exists') refused.push({ ...change, why: sqlRefusalReason(error) });
+    }
+  }
+  return refused;
+}
+
+/** Retries refused changes as long as some succeed: a view may read another view that is created after it. */
+export async function sendChangesWithRetry(
+  sql: Queryable,
+  changes: readonly DefinitionChange[],
+): Promise<RefusedChange[]> {
+  const refused = await sendChanges(sql, changes);
+  return refused.length === 0 || refused.length === changes.length ? refused : sendChangesWithRetry(sql, refused);
+}
+
+/** Whether StarRocks rejected the statement itself. After any other error, the next statement would fail too. */
+export const isSqlRefusal = (error: unknown): error is SqlFailure =>
+  error instanceof SqlFailure && !isTransientFault(error.fault);
+
+export const sqlRefusalReason = ({ message }: SqlFailure): string =>
+  starrocksMessageClause(message).replace(/^Getting analyzing error.*?Detail message: /s, '');
+
+export const refusedChangeText = ({ what, why }: RefusedChange): string => `StarRocks refused ${what}: ${why}.`;

@@ -1,0 +1,106 @@
+import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { type DataTable, partitionsStatement, widestPartitionOf } from '../../../remote/starrocks/replicas.ts';
+import type { DefinitionChange, Queryable } from './send-changes.ts';
+
+export interface TableName {
+  readonly database: string;
+  readonly table: string;
+}
+
+type Properties = Readonly<Record<string, string>>;
+
+/** Properties by which StarRocks deletes the partitions of a table. */
+export type PartitionExpiry = Properties;
+
+/** The properties of a table that a restore does not leave as they were. */
+export interface TableSettings extends TableName {
+  /** The highest number of replicas among its partitions. */
+  readonly replicas: number;
+  /** Its colocation group; null for none. */
+  readonly colocation: string | null;
+  readonly expiry: PartitionExpiry;
+}
+
+/** Each kind of expiry, with the value that switches it off (DynamicPartitionUtil.java). */
+const EXPIRY_OFF: Properties = {
+  'dynamic_partition.enable': 'false',
+  partition_live_number: '-1',
+  partition_ttl: '0 DAY',
+  partition_retention_condition: '',
+};
+
+/** Returns the statement that StarRocks shows for a table or a view. */
+export async function showCreateTable(sql: Queryable, { database, table }: TableName): Promise<string> {
+  const [, text = ''] = Object.values((await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`))[0] ?? {});
+  return text;
+}
+
+/** Each property is on its own line, and StarRocks escapes nothing in a value. */
+async function readProperties(sql: Queryable, table: TableName): Promise<Properties> {
+  const text = await showCreateTable(sql, table);
+  const lines = text.slice(text.lastIndexOf('\nPROPERTIES (')).matchAll(/^"([\w.]+)" = "(.*?)"(?=,\n"|\n\))/gms);
+  return Object.fromEntries([...lines].map(([, key, value]) => [key, value]));
+}
+
+const expiryIn = (properties: Properties): Properties =>
+  Object.fromEntries(
+    Object.entries(properties).filter(([key, value]) => key in EXPIRY_OFF && value !== EXPIRY_OFF[key]),
+  );
+
+export const readExpiry = async (sql: Queryable, table: TableName): Promise<PartitionExpiry> =>
+  expiryIn(await readProperties(sql, table));
+
+export async function readTableSettings(sql: Queryable, of: DataTable): Promise<TableSettings> {
+  const { database, table } = of;
+  const properties = await readProperties(sql, of);
+  const { replicas } = widestPartitionOf(of, await sql.query(partitionsStatement(of)));
+  return {
+    database,
+    table,
+    replicas: replicas || Number(properties['replication_num'] ?? 1),
+    colocation: properties['colocate_with'] ?? null,
+    expiry: expiryIn(properties),
+  };
+}
+
+const setStatement = ({ database, table }: TableName, properties: Properties): string =>
+  `ALTER TABLE ${sqlName(database, table)} SET (${propertyList(properties)})`;
+
+/** Returns one change for each kind of expiry, because StarRocks accepts only one such property in a statement. */
+export const suspendExpiryChanges = (table: TableName, expiry: PartitionExpiry): DefinitionChange[] =>
+  Object.keys(expiry).map(key => ({
+    what: `to switch off ${key} of ${table.database}.${table.table}, so it may soon delete old partitions`,
+    statements: [setStatement(table, { [key]: EXPIRY_OFF[key] ?? '' })],
+  }));
+
+/** Returns a sentence for each suspended kind of expiry, with the statement that resumes it. */
+export const suspendedExpiryNotes = (table: TableName, expiry: PartitionExpiry): string[] =>
+  Object.entries(expiry).map(([key, value]) => {
+    const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will fail in time' : '';
+    const start = setStatement(table, { [key]: value });
+    return `${table.database}.${table.table} keeps its old partitions${more}. To start ${key.split('.')[0]} again: ${start};`;
+  });
+
+/** Replicas come first, because StarRocks cannot change them once a table is in a colocation group. */
+export function tableSettingChanges(
+  wanted: TableSettings,
+  now: Pick<TableSettings, 'replicas' | 'colocation'>,
+): DefinitionChange[] {
+  const { database, table, replicas, colocation } = wanted;
+  const number = String(replicas);
+  const changes: DefinitionChange[] = [];
+  if (now.replicas !== replicas) {
+    const partitions = `ALTER TABLE ${sqlName(database, table)} MODIFY PARTITION (*) SET (${propertyList({ replication_num: number })})`;
+    changes.push({
+      what: `the number of replicas of ${database}.${table}`,
+      statements: [setStatement(wanted, { 'default.replication_num': number }), partitions],
+    });
+  }
+  if (colocation !== null && now.colocation !== colocation) {
+    changes.push({
+      what: `the colocation of ${database}.${table} with ${colocation}`,
+      statements: [setStatement(wanted, { colocate_with: colocation })],
+    });
+  }
+  return changes;
+}

@@ -1,0 +1,33 @@
+import {
+  isVariableDefault,
+  SHOW_GLOBAL_VARIABLES,
+  SHOW_VERBOSE_VARIABLES,
+  setGlobalStatement,
+} from '../../../remote/starrocks/global-variables.ts';
+import type { DefinitionChange, Queryable } from './send-changes.ts';
+
+/** Global variables by name. */
+export type Variables = Readonly<Record<string, string>>;
+
+export async function readVariables(sql: Queryable): Promise<Variables> {
+  const rows = await sql.query(SHOW_GLOBAL_VARIABLES);
+  return Object.fromEntries(rows.map(({ Variable_name: name = '', Value: value = '' }) => [name, value]));
+}
+
+/** Returns the variables that differ from their defaults. The others get the defaults of the restoring release. */
+export async function changedVariables(sql: Queryable, all: Variables): Promise<Variables> {
+  const changed = (await sql.query(SHOW_VERBOSE_VARIABLES)).flatMap(row => {
+    const { Variable_name: name = '' } = row;
+    const value = all[name];
+    return value === undefined || isVariableDefault(row, value) ? [] : [[name, value]];
+  });
+  return Object.fromEntries(changed);
+}
+
+export const variableChanges = (wanted: Variables, present: Variables): DefinitionChange[] =>
+  Object.entries(wanted)
+    .filter(([name, value]) => present[name] !== value)
+    .map(([name, value]) => ({
+      what: `the global variable ${name} = ${value}`,
+      statements: [setGlobalStatement(name, value)],
+    }));

@@ -1,0 +1,76 @@
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { visibleText } from '../../base/safe-text/visible.ts';
+import type { Env } from '../../remote/github/client.ts';
+import { wrapText } from '../../report/terminal-text.ts';
+import { prepareRunWithoutSql, type RunInput } from '../../run/prepare-run.ts';
+import { BackupConnections } from './backup-connections.ts';
+import { utcMinuteText } from './bucket-run.ts';
+import { type Backup, backupStartTime } from './starrocks/manifest.ts';
+import { clusterIdentity, markForeignBackups } from './starrocks/own-backups.ts';
+
+/** Returns the backups in the bucket, the newest first. Needs one machine, and no StarRocks on it. */
+export async function listBackups(input: RunInput, env: Env): Promise<Backup[]> {
+  const options = await prepareRunWithoutSql(input, env);
+  const connected = new BackupConnections(options);
+  try {
+    await connected.connect();
+    const all = await connected.bucket.backups();
+    // The user has named the other cluster, so its backups need no mark as foreign.
+    return options.source === undefined ? markForeignBackups(all, clusterIdentity(null, connected.hosts)) : all;
+  } finally {
+    await connected.machines.close();
+  }
+}
+
+/** Returns a line for each backup with its start time, name and contents, followed by remarks such as damage. */
+export function backupListText(backups: readonly Backup[]): string {
+  if (backups.length === 0) return 'The bucket has no backup of this cluster. `npm run backup` makes one.';
+  return backups
+    .flatMap(one => [backupLine(one), ...remarks(one).flatMap(text => wrapText(visibleText(text), 2))])
+    .join('\n');
+}
+
+const MAX_LISTED_DATABASES = 8;
+
+/**
+ * Returns the list of backups, the contents of one of them, and the commands that restore it.
+ * @param from the value of `--from`; '' for the newest
+ */
+export function backupContentsText(backups: readonly Backup[], from: string): string {
+  const newest = backups.find(one => one.foreign !== true) ?? backups[0];
+  const chosen = backups.find(({ name }) => from.includes(name)) ?? (/^$|\//.test(from) ? newest : undefined);
+  if (chosen === undefined) return backupListText(backups);
+  const databases = Object.entries(chosen.databases);
+  const [database = 'sales', { tables = [] } = {}] = databases[0] ?? [];
+  return [
+    backupListText(backups),
+    '',
+    `${chosen.name} holds:`,
+    ...databases
+      .slice(0, MAX_LISTED_DATABASES)
+      .map(([name, { tables: all }]) => visibleText(`  ${name}: ${abbreviateList(all, 5)}`)),
+    ...(databases.length > MAX_LISTED_DATABASES
+      ? [`  and ${plural(databases.length - MAX_LISTED_DATABASES, 'more database')}`]
+      : []),
+    '',
+    visibleText(`To bring a table back:  npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
+    visibleText(`A database:             npm run restore -- ${database}`),
+    'Everything, on an empty cluster:  npm run restore -- all',
+    ...(from === '' ? [] : [visibleText(`Each with:  --from ${from}`)]),
+  ].join('\n');
+}
+
+function backupLine({ name, databases, proven, damaged, cluster_snapshot: path }: Backup): string {
+  const time = utcMinuteText(backupStartTime({ name }).toISOString());
+  if (path !== undefined) return visibleText(`${time}  the whole cluster, in ${path}`);
+  const tables = Object.values(databases).flatMap(one => one.tables);
+  const holds = `${plural(Object.keys(databases).length, 'database')}, ${plural(tables.length, 'table')}`;
+  return visibleText(`${time}  ${name}  ${holds}${proven && damaged === undefined ? ', proven' : ''}`);
+}
+
+const remarks = ({ damaged, missing, chosen, foreign, cluster_id: id }: Backup): string[] => [
+  ...(damaged === undefined ? [] : [`DAMAGED: ${damaged.why}`]),
+  ...(missing.length === 0 ? [] : [`WITHOUT ${missing.map(({ what }) => what).join(', ')}`]),
+  ...(chosen === undefined ? [] : [`only of ${chosen.join(', ')}`]),
+  ...(foreign === true ? [`of another cluster of this name${id === undefined ? '' : `, with the id ${id}`}`] : []),
+];

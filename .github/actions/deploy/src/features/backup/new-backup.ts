@@ -1,0 +1,82 @@
+import { DeployError } from '../../base/error.ts';
+import type { BucketRun } from './bucket-run.ts';
+import { checkBackupFiles } from './check-backups.ts';
+import {
+  BACKUP_OBJECTS,
+  type Backup,
+  type BackupManifest,
+  backupName,
+  type CopiedDatabase,
+  MANIFEST_FORMAT,
+} from './starrocks/manifest.ts';
+import type { RowCounts } from './starrocks/row-counts.ts';
+import { recordSnapshotFiles } from './starrocks/snapshot-files.ts';
+
+/**
+ * Names a backup after its start time. If that folder exists, perhaps from another cluster, uses the next free second.
+ */
+export async function unusedBackupName({ connected: { bucket } }: BucketRun, begun: Date): Promise<string> {
+  for (let at = begun.getTime(); ; at += 1000) {
+    const name = backupName(new Date(at));
+    if ((await bucket.names(`${name}/`)).length === 0) return name;
+  }
+}
+
+type ManifestFields = Pick<
+  BackupManifest,
+  'name' | 'repository' | 'missing' | 'metadata' | 'chosen' | 'cluster_snapshot'
+>;
+
+/** Objects that are written or deleted after the file list is made, so the manifest does not list them. */
+const WRITTEN_LATER: readonly string[] = [
+  BACKUP_OBJECTS.manifest,
+  BACKUP_OBJECTS.copy,
+  BACKUP_OBJECTS.done,
+  BACKUP_OBJECTS.proof,
+  BACKUP_OBJECTS.damaged,
+];
+
+/**
+ * Lists the files of a backup and writes its manifest, which makes the backup exist. Then reads it back as any other
+ * run would, and checks its files. Damage is added to the run's problems.
+ * @throws DeployError E_STORAGE
+ */
+export async function finalizeBackup(
+  run: BucketRun,
+  about: ManifestFields,
+  copies: ReadonlyMap<string, CopiedDatabase & { readonly rows: RowCounts }>,
+): Promise<Backup> {
+  const { bucket, settings } = run.connected;
+  const { name } = about;
+  const databases: [string, CopiedDatabase][] = [];
+  for (const [database, { snapshot, timestamp, as_of, tables, rows }] of copies) {
+    run.doing(`listing the files of ${database}`);
+    const files = await recordSnapshotFiles({ bucket, backup: name, snapshot }, rows);
+    databases.push([database, { snapshot, timestamp, as_of, tables, files }]);
+  }
+  run.doing('writing the manifest');
+  const counts = Object.fromEntries([...copies].map(([database, { rows }]) => [database, rows]));
+  await run.writeJson(`${name}/${BACKUP_OBJECTS.rows}`, counts);
+  const objects = (await bucket.objects(`${name}/`)).filter(one => !WRITTEN_LATER.includes(one.name) && one.size > 0);
+  const { cluster } = run.options.desired.cluster;
+  await bucket.writeManifest({
+    format: MANIFEST_FORMAT,
+    cluster,
+    cluster_id: run.clusterId,
+    release: run.release,
+    ...about,
+    databases: Object.fromEntries(databases),
+    objects,
+  });
+  const found = (await run.backups()).find(one => one.name === name && one.cluster_id === run.clusterId);
+  if (found === undefined) {
+    throw new DeployError({
+      code: 'E_STORAGE',
+      message: `The backup ${name} was written to ${settings.location}, but the bucket does not list it.`,
+      hint: 'Do not rely on it. Check that the keys may list this folder, and that the service lists new objects at once.',
+    });
+  }
+  const checked = await checkBackupFiles(run, found);
+  run.checked.add(name);
+  return checked;
+}

@@ -1,0 +1,241 @@
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { DeployError, makeProblem } from '../../base/error.ts';
+import { starrocksMessageClause } from '../../remote/starrocks/sql-failure.ts';
+import type { RunReport } from '../../report/run-report.ts';
+import type { prepareRun } from '../../run/prepare-run.ts';
+import type { RunOptions } from '../../run/run-state.ts';
+import { publishBackupMetrics } from './backup-metrics.ts';
+import { BucketRun, type BucketRunOverrides, prepareWholeClusterRun } from './bucket-run.ts';
+import { checkBackupFiles, checkBeforeRestore, markDamaged } from './check-backups.ts';
+import { chooseBackup } from './choose-backup.ts';
+import { BACKUP_OBJECTS, type Backup, type BackupManifest } from './starrocks/manifest.ts';
+import { type PartitionsByTable, readPartitions } from './starrocks/partitions.ts';
+import { dropAbandonedProofDatabases, withProofDatabase } from './starrocks/proof-database.ts';
+import { chooseSample, haveSameValues, type SamplePartition, sampleCandidates } from './starrocks/proof-sample.ts';
+import { lostRowProblems, type RestoredTables, restoreDatabase } from './starrocks/restore-database.ts';
+import { isCountCurrent, type PartitionCount, type RowCounts } from './starrocks/row-counts.ts';
+
+/**
+ * Proves that the newest backup can be restored, without making a new one.
+ * @throws DeployError for a problem that a person must fix first
+ */
+export const proveNewestBackup = async (...asked: Parameters<typeof prepareRun>): Promise<RunReport> =>
+  runBackupProof(await prepareWholeClusterRun('A backup', ...asked));
+
+/** Runs a proof with prepared options, and returns its report. */
+export function runBackupProof(options: RunOptions, means?: BucketRunOverrides): Promise<RunReport> {
+  const run = new BucketRun(options, means);
+  return run.report(chooseAndProve(run), PROOF_INTERRUPTED);
+}
+
+async function chooseAndProve(run: BucketRun): Promise<void> {
+  await run.observe();
+  const backup = await chooseBackup(run, '');
+  run.plan([{ title: 'prove the backup', reason: 'a part of it comes back for a moment' }]);
+  run.headline = `a proof would bring back a part of the backup ${backup.name}, compare it, and delete it again`;
+  if (run.options.dryRun) return;
+  const repository = await run.openRepository();
+  await dropLeftoverProofs(run);
+  await run.runSteps([backup], 'E_BACKUP', async one => {
+    const result = await proveBackup(run, await checkBackupFiles(run, one), repository);
+    run.headline = `${run.problems.length === 0 ? 'proved' : 'tried'} the backup ${one.name}: ${result}`;
+    return result;
+  });
+  await publishBackupMetrics(run);
+  run.doing(null);
+}
+
+const PROOF_INTERRUPTED = {
+  code: 'E_CANCELLED',
+  step: 'prove',
+  message: 'The run was interrupted before the backup had proven itself.',
+  hint: 'Run it again. The next backup deletes what this one has brought back.',
+} as const;
+
+type CountsByDatabase = Readonly<Record<string, RowCounts>>;
+
+/**
+ * Restores a sample of a backup into a temporary database, compares it with the recorded row counts and with the
+ * original tables, and drops it. A table that lacks rows or files is added to the run's problems, and marks the backup
+ * as damaged.
+ * @returns the result in a clause
+ * @throws DeployError if nothing can be compared
+ */
+export async function proveBackup(
+  run: BucketRun,
+  backup: BackupManifest & Partial<Backup>,
+  repository: string,
+): Promise<string> {
+  const { name, damaged } = backup;
+  if (damaged !== undefined) {
+    if (run.problems.every(({ code }) => code !== 'E_ROWS_LOST')) run.problems.push(damagedProblem(name, damaged.why));
+    return 'nothing came back, because it is damaged';
+  }
+  try {
+    return await restoreSample(run, backup, repository);
+  } catch (error) {
+    if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') {
+      // The cause may be files that were lost since the check, so check the backup again later.
+      run.checked.delete(name);
+      throw error;
+    }
+    run.problems.push(error.problem);
+    // A failed file check has marked the backup already.
+    if (error.problem.step !== 'check') await markDamaged(run, name, starrocksMessageClause(error.problem.message));
+    return 'it cannot come back whole';
+  }
+}
+
+async function restoreSample(run: BucketRun, backup: BackupManifest, repository: string): Promise<string> {
+  const { name, databases } = backup;
+  const { bucket, sql } = run.connected;
+  run.doing('choosing tables to bring back');
+  const counts: CountsByDatabase = JSON.parse(await bucket.read(`${name}/${BACKUP_OBJECTS.rows}`));
+  const samples = chooseSample(await sampleCandidates({ sql, bucket }, backup, counts), name, run.freeBytes);
+  const copied = databases[samples[0]?.database ?? ''];
+  if (samples[0] === undefined || copied === undefined) throw nothingToCompareError(name);
+  const { database: from } = samples[0];
+  const tables = samples.map(({ table, partition }) => ({
+    from: table,
+    to: table,
+    ...(partition !== null && { partition }),
+  }));
+  await checkBeforeRestore(run, backup, [{ from, tables }]);
+  const means = { sql, bucket, beatMs: run.beatMs };
+  const { result, left } = await withProofDatabase(
+    tables.map(({ to }) => to),
+    means,
+    async to => {
+      const { snapshot, timestamp, as_of } = copied;
+      const plan = { snapshot, timestamp, as_of, from, to, tables, isWhole: false };
+      const restored = await restoreDatabase(plan, countsOf(samples, counts), run.restoreContext(repository));
+      return { restored, values: await compareAll(run, samples, counts, to) };
+    },
+  );
+  if (left !== null) run.notes.push(left);
+  return judgeSample(run, name, from, result);
+}
+
+/** Drops the temporary databases that killed runs created to prove a backup. */
+export async function dropLeftoverProofs(run: BucketRun): Promise<void> {
+  const { bucket, sql } = run.connected;
+  run.notes.push(...(await dropAbandonedProofDatabases({ sql, bucket, beatMs: run.beatMs }, what => run.doing(what))));
+}
+
+const countedOf = (
+  { database, table, partition }: SamplePartition,
+  counts: CountsByDatabase,
+): PartitionCount | undefined => counts[database]?.[table]?.[partition ?? table];
+
+const countsOf = (samples: readonly SamplePartition[], counts: CountsByDatabase): RowCounts =>
+  Object.fromEntries(
+    samples.flatMap(one => {
+      const counted = countedOf(one, counts);
+      return counted === undefined ? [] : [[one.table, { [one.partition ?? one.table]: counted }]];
+    }),
+  );
+
+/** Returns, by table, whether the restored values equal the original's. Omits tables that cannot be compared. */
+async function compareAll(
+  run: BucketRun,
+  samples: readonly SamplePartition[],
+  counts: CountsByDatabase,
+  to: string,
+): Promise<ReadonlyMap<string, boolean>> {
+  const { sql } = run.connected;
+  const found = new Map<string, boolean>();
+  for (const one of samples.filter(({ unchanged }) => unchanged)) {
+    run.doing(`comparing ${one.database}.${one.table} with what came back`);
+    const isSame = await haveSameValues(sql, one, { ...one, database: to });
+    if (isSame !== null) found.set(one.table, isSame);
+  }
+  const [{ database = '' } = {}] = samples;
+  const now: PartitionsByTable = await readPartitions(sql, database);
+  for (const one of samples) {
+    const counted = countedOf(one, counts);
+    const there = now.get(one.table)?.get(one.partition ?? one.table);
+    // The original was written to meanwhile, so the comparison means nothing.
+    if (counted === undefined || !isCountCurrent(there, counted)) found.delete(one.table);
+  }
+  return found;
+}
+
+interface SampleResult {
+  readonly restored: RestoredTables;
+  readonly values: ReadonlyMap<string, boolean>;
+}
+
+async function judgeSample(run: BucketRun, name: string, database: string, result: SampleResult): Promise<string> {
+  const { restored, values } = result;
+  const named = (table: string) => `${database}.${table} of the backup ${name}`;
+  const differing = [...values].filter(([, isSame]) => !isSame).map(([table]) => table);
+  const problems = [
+    ...lostRowProblems(named, restored),
+    ...differing.map(table => differentValuesProblem(named(table))),
+  ];
+  run.problems.push(...problems);
+  const all = [...restored.tables.keys()].map(table => `${database}.${table}`).join(', ');
+  if (problems[0] !== undefined) {
+    await markDamaged(run, name, starrocksMessageClause(problems[0].message));
+    return `${all} came back, and not as it was`;
+  }
+  if (!provesBackup([restored])) throw nothingToCompareError(name);
+  const rows = Object.fromEntries([...restored.tables].map(([table, one]) => [`${database}.${table}`, one.rows]));
+  await recordProof(run, name, { rows, values: [...values.keys()] });
+  const sum = Object.values(rows).reduce((total, count) => total + count, 0);
+  const how =
+    values.size === 0 ? '' : `, and ${values.size === restored.tables.size ? 'their' : 'some of their'} values`;
+  return `${all} came back with all ${plural(sum, 'row')}${how}`;
+}
+
+const damagedProblem = (name: string, why: string) =>
+  makeProblem({
+    code: 'E_ROWS_LOST',
+    step: 'prove',
+    message: `The backup ${name} is damaged: ${why}.`,
+    hint: 'Make another one with `npm run backup`.',
+  });
+
+const differentValuesProblem = (table: string) =>
+  makeProblem({
+    code: 'E_ROWS_LOST',
+    step: 'prove',
+    message: `${table} has come back with other values than the original, which nobody has changed since.`,
+    hint: 'Do not rely on this backup: make another one, and try it with `npm run backup -- --prove`. Keep an older one.',
+  });
+
+const nothingToCompareError = (name: string): DeployError =>
+  new DeployError({
+    code: 'E_BACKUP',
+    step: 'prove',
+    message: `The backup ${name} has not proven itself: no partition with rows stood still while it was made, or none is small enough for the free space of the BEs.`,
+    hint: 'Back up at an hour when fewer tables are written to. `npm run restore` with the name of a table brings that back.',
+  });
+
+/** Whether some rows were restored and none is missing. Empty tables prove nothing. */
+export const provesBackup = (all: readonly RestoredTables[]): boolean => {
+  const tables = all.flatMap(one => [...one.tables.values()]);
+  return tables.every(({ lost }) => lost.length === 0) && tables.some(({ rows }) => rows > 0);
+};
+
+/** The tables that a restore returned unchanged. */
+export interface BackupProof {
+  /** The number of rows, by table. */
+  readonly rows: Readonly<Record<string, number>>;
+  /** Tables whose values were compared with the original too. */
+  readonly values: readonly string[];
+}
+
+/**
+ * Records in the bucket that a restore of this backup succeeded. If that fails, the report gets a note.
+ * @param name the backup's name
+ */
+export async function recordProof(run: BucketRun, name: string, proof: BackupProof): Promise<void> {
+  if (run.isReadOnly) return;
+  try {
+    await run.writeJson(`${name}/${BACKUP_OBJECTS.proof}`, { format: 1, at: new Date().toISOString(), ...proof });
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    run.notes.push(`The bucket does not know yet that this backup has proven itself. ${error.problem.message}`);
+  }
+}

@@ -1,0 +1,116 @@
+import type { BucketRun } from './bucket-run.ts';
+import { applyDefinitions } from './definitions/apply-definitions.ts';
+import {
+  type ClusterDefinitions,
+  definitionsOfCluster,
+  definitionsOfDatabase,
+  definitionsOfTable,
+  NO_DEFINITIONS,
+} from './definitions/definitions.ts';
+import { format1StatementsAbout, sendFormat1Statements } from './definitions/format-1.ts';
+import type { TableSettings } from './definitions/table-settings.ts';
+import { BACKUP_OBJECTS, type BackupManifest } from './starrocks/manifest.ts';
+import { readExistingTables } from './starrocks/restore-database.ts';
+import {
+  type RestorePlan,
+  type RestoreScope,
+  restoreScopeName,
+  restoresAsCopy,
+  scopeHasDatabase,
+} from './starrocks/restore-plan.ts';
+
+/** The definitions that a backup keeps beside its snapshots. */
+export interface SavedDefinitions {
+  /** Empty for a backup of format 1. */
+  readonly definitions: ClusterDefinitions;
+  /** The SQL statements of a backup of format 1; null for later formats. */
+  readonly text: string | null;
+}
+
+/** Does not fail if the bucket has lost the definitions, because the data can still be restored. */
+export async function readSavedDefinitions(
+  run: BucketRun,
+  { name, format }: BackupManifest,
+): Promise<SavedDefinitions> {
+  const { bucket } = run.connected;
+  const found = await bucket.find(`${name}/${format === 1 ? BACKUP_OBJECTS.definitions : BACKUP_OBJECTS.catalog}`);
+  if (format === 1 && found !== null) return { definitions: NO_DEFINITIONS, text: found };
+  try {
+    return { definitions: JSON.parse(found ?? ''), text: null };
+  } catch {
+    const lost = {
+      what: 'users, grants, views or settings',
+      why: 'the bucket does not have them as they were written',
+    };
+    return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, text: null };
+  }
+}
+
+/** Returns the databases that had tables, and of which the backup has no snapshot. */
+export const databasesWithoutSnapshot = ({ databases }: BackupManifest, { definitions }: SavedDefinitions): string[] =>
+  [...new Set(definitions.tables.map(({ database }) => database))].filter(name => !Object.hasOwn(databases, name));
+
+/** Returns the settings of the tables of a restore, under their new names. */
+export const restoredTableSettings = (
+  { definitions }: SavedDefinitions,
+  { from, to, tables }: RestorePlan,
+): TableSettings[] => {
+  const names = new Map(tables.map(table => [table.from, table.to]));
+  return definitions.tables.flatMap(one => {
+    const table = one.database === from ? names.get(one.table) : undefined;
+    return table === undefined ? [] : { ...one, database: to, table };
+  });
+};
+
+/** The data that a run has restored. */
+interface RestoredData {
+  readonly part: RestoreScope;
+  readonly plans: readonly RestorePlan[];
+  /** Databases whose data was not restored. Creating a view in one would make the next restore find its name taken. */
+  readonly failed: readonly string[];
+  /** An earlier run began this restore. */
+  readonly isResumed: boolean;
+}
+
+/**
+ * Restores the users, grants, views and settings that belong to the restored data.
+ * @returns a sentence about each one that differs from the backup
+ */
+export async function restoreDefinitions(
+  run: BucketRun,
+  kept: SavedDefinitions,
+  back: RestoredData,
+): Promise<string[]> {
+  const { sql } = run.connected;
+  const { part, plans, isResumed } = back;
+  if (kept.text === null) {
+    const into = { sql, backends: Math.max(1, run.storingBackendCount), isResumed };
+    return applyDefinitions(await definitionsToRestore(run, kept, back), into, what => run.doing(what));
+  }
+  run.notes.push(NOT_IN_FORMAT_1);
+  if (plans.some(restoresAsCopy)) return [];
+  run.doing('restoring users, grants and views');
+  if (part.kind === 'all') return sendFormat1Statements(sql, kept.text);
+  return format1StatementsAbout(kept.text, part.database, part.kind === 'table' ? part.table : null).map(
+    line =>
+      `This backup has it only in ${BACKUP_OBJECTS.definitions}, so it did not come back with ${restoreScopeName(part)}: ${line}`,
+  );
+}
+
+const NOT_IN_FORMAT_1 =
+  'Release 0.3.0 has made this backup. It knows no colocation, no numbers of replicas, no global variables and no properties of users.';
+
+async function definitionsToRestore(
+  run: BucketRun,
+  kept: SavedDefinitions,
+  { part, plans, failed }: RestoredData,
+): Promise<ClusterDefinitions> {
+  const { definitions } = kept;
+  if (part.kind === 'all')
+    return definitionsOfCluster(definitions, name => scopeHasDatabase(part, name) && !failed.includes(name));
+  // A copy next to the original gets only its table settings: no grants, and no views that read it.
+  if (plans.some(restoresAsCopy))
+    return { ...NO_DEFINITIONS, tables: plans.flatMap(plan => restoredTableSettings(kept, plan)) };
+  if (part.kind === 'database') return definitionsOfDatabase(definitions, part.database);
+  return definitionsOfTable(definitions, part, (await readExistingTables(run.connected.sql)).get(part.database) ?? []);
+}

@@ -1,0 +1,329 @@
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { DeployError } from '../../base/error.ts';
+import type { Env } from '../../remote/github/client.ts';
+import type { RunReport } from '../../report/run-report.ts';
+import type { OnProgress } from '../../run/contract.ts';
+import type { RunInput } from '../../run/prepare-run.ts';
+import type { RunOptions } from '../../run/run-state.ts';
+import { publishBackupMetrics } from './backup-metrics.ts';
+import { BucketRun, type BucketRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
+import { checkBeforeRestore, markDamaged, otherBackupHint } from './check-backups.ts';
+import { chooseBackup } from './choose-backup.ts';
+import { refusedChangeText } from './definitions/send-changes.ts';
+import { suspendedExpiryNotes } from './definitions/table-settings.ts';
+import { fetchMetadata } from './fe-metadata.ts';
+import { provesBackup, recordProof } from './prove-backup.ts';
+import {
+  databasesWithoutSnapshot,
+  readSavedDefinitions,
+  restoreDefinitions,
+  restoredTableSettings,
+  type SavedDefinitions,
+} from './restore-definitions.ts';
+import { BACKUP_OBJECTS, type Backup, backupStartTime, coversDatabases } from './starrocks/manifest.ts';
+import {
+  finishRestore,
+  lostRowProblems,
+  type RestoredTables,
+  readExistingTables,
+  restoreDatabase,
+} from './starrocks/restore-database.ts';
+import { findEarlierRestore, RESTORE_INTERRUPTED } from './starrocks/restore-job.ts';
+import {
+  parseRestoreScope,
+  planRestore,
+  plansUnderOriginalNames,
+  type RestorePlan,
+  type RestoreScope,
+  recoverAdvice,
+  restoreScopeName,
+  restoresAsCopy,
+  scopeHasDatabase,
+  swappableTable,
+} from './starrocks/restore-plan.ts';
+import type { RowCounts } from './starrocks/row-counts.ts';
+import { swapRestoredTable } from './swap-table.ts';
+
+/** The part of a backup that the user asks to restore. */
+export interface RestoreRequest {
+  /** `all`, a database, or a table as `sales.orders`. */
+  readonly what: string;
+  /** Name of the backup; '' for the newest. */
+  readonly from: string;
+  /**
+   * `data`, the default, restores `what`. `swap` replaces the table `what` with its restored copy. `metadata` downloads
+   * the FE metadata onto a machine.
+   */
+  readonly task?: 'data' | 'swap' | 'metadata';
+}
+
+/**
+ * Restores data from the bucket, and compares it with the backup. Never overwrites a table.
+ * @throws DeployError for a problem that a person must fix first
+ */
+export async function restore(
+  input: RunInput,
+  wanted: RestoreRequest,
+  env: Env,
+  onProgress: OnProgress,
+  signal: AbortSignal,
+): Promise<RunReport> {
+  return runRestore(await prepareWholeClusterRun('A restore', input, env, onProgress, signal), wanted);
+}
+
+/** Runs a restore with prepared options, and returns its report. */
+export function runRestore(
+  options: RunOptions,
+  wanted: RestoreRequest,
+  means?: BucketRunOverrides,
+): Promise<RunReport> {
+  const run = new BucketRun(options, means);
+  const { task, what, from } = wanted;
+  if (task === 'swap') return run.report(swapRestoredTable(run, what), RUN_INTERRUPTED);
+  if (task === 'metadata') return run.report(fetchMetadata(run, from), RUN_INTERRUPTED);
+  return run.report(restoreFromBackup(run, wanted), RESTORE_INTERRUPTED);
+}
+
+const RUN_INTERRUPTED = { code: 'E_CANCELLED', message: 'The run was interrupted.', hint: 'Run it again.' } as const;
+
+async function restoreFromBackup(run: BucketRun, { what, from }: RestoreRequest): Promise<void> {
+  const { options } = run;
+  const part = parseRestoreScope(what, options.databases);
+  await run.observe();
+  const backup = await chooseBackup(run, from, part.kind === 'all' ? undefined : one => mayHave(one, part.database));
+  const kept = await readSavedDefinitions(run, backup);
+  const steps = await planRestoreSteps(run, part, backup, kept);
+  const plans = steps.map(({ plan }) => plan);
+  await checkBeforeRestore(run, backup, plans);
+  run.plan([
+    ...steps.map(({ plan, isBegun }) => ({
+      title: `${isBegun ? 'finish the restore of' : 'restore'} ${restoreName(plan)}`,
+      reason: isBegun ? 'an earlier run has begun it' : `as of ${utcMinuteText(plan.as_of)}`,
+    })),
+    { title: definitionsStepTitle(part, plans), reason: 'StarRocks leaves them out of its snapshots' },
+  ]);
+  const tables = plural(plans.flatMap(one => one.tables).length, 'table');
+  const told = `${part.kind === 'all' ? tables : plans.map(restoreName).join() || restoreScopeName(part)} from the backup ${backup.name}`;
+  run.headline = `would restore ${told}, and write over nothing`;
+  run.undone.push(...missingDataNotes(backup, part));
+  if (options.dryRun) return;
+
+  await restoreAll(run, part, steps, { backup, kept, repository: await run.openRepository() });
+  const left = run.undone.length === 0 ? '' : ', but not all is as it was';
+  run.headline = `restored ${told}${left}`;
+  run.doing(null);
+}
+
+/** Skips empty backups: after the loss of a cluster, a scheduled run may have backed up its empty replacement. */
+const mayHave = ({ chosen, databases }: Backup, database: string): boolean =>
+  coversDatabases(chosen, [database]) && Object.keys(databases).length > 0;
+
+async function restoreAll(
+  run: BucketRun,
+  part: RestoreScope,
+  steps: readonly RestoreStep[],
+  origin: RestoreSource,
+): Promise<void> {
+  const { backup, kept } = origin;
+  const all: RestoredTables[] = [];
+  const failed: string[] = [];
+  for (const step of steps) {
+    const restored = await restoreData(run, step, origin);
+    if (restored === null) failed.push(step.plan.from);
+    else all.push(restored);
+  }
+  if (failed.length === 0 && provesBackup(all)) await recordRestoreAsProof(run, backup, all);
+  if (failed.length > 0 && part.kind !== 'all') return;
+  const back = {
+    part,
+    plans: steps.map(({ plan }) => plan),
+    failed: [...failed, ...databasesWithoutSnapshot(backup, kept)],
+    isResumed: steps.some(({ isBegun }) => isBegun),
+  };
+  await run.runSteps([back], 'E_RESTORE', async () => {
+    const undone = await restoreDefinitions(run, kept, back);
+    run.undone.push(...undone);
+    return undone.length === 0
+      ? 'as the backup has them'
+      : `${plural(undone.length, 'thing is', 'things are')} not as before`;
+  });
+}
+
+async function recordRestoreAsProof(run: BucketRun, { name }: Backup, all: readonly RestoredTables[]): Promise<void> {
+  const rows = Object.fromEntries(all.flatMap(one => [...one.tables].map(([table, { rows }]) => [table, rows])));
+  await recordProof(run, name, { rows, values: [] });
+  await publishBackupMetrics(run);
+}
+
+function restoreName({ from, to, tables, isWhole }: RestorePlan): string {
+  const [table] = tables;
+  if (isWhole) return from;
+  if (from !== to || table === undefined) return `${from} as ${to}`;
+  return table.from === table.to ? `${from}.${table.from}` : `${from}.${table.from} as ${to}.${table.to}`;
+}
+
+function definitionsStepTitle(part: RestoreScope, plans: readonly RestorePlan[]): string {
+  if (plans.some(restoresAsCopy)) return 'restore replicas and colocation, and no grants';
+  return `restore ${{ all: 'users, grants, views', database: 'grants, views', table: 'grants' }[part.kind]} and settings`;
+}
+
+/** Returns a sentence about the wanted tables and databases that StarRocks could not copy into this backup. */
+function missingDataNotes({ name, missing }: Backup, part: RestoreScope): string[] {
+  const isWanted = (what: string): boolean => part.kind !== 'table' && scopeHasDatabase(part, what.split('.')[0] ?? '');
+  const names = missing.map(one => one.what).filter(isWanted);
+  return names.length === 0 ? [] : [`The backup ${name} lacks ${names.join(', ')}. Try an older one with \`--from\`.`];
+}
+
+/** The restore of one database's data. */
+interface RestoreStep {
+  readonly plan: RestorePlan;
+  /** The row counts that the backup recorded for this database. */
+  readonly counts: RowCounts;
+  /** An earlier run has sent its RESTORE. */
+  readonly isBegun: boolean;
+}
+
+/**
+ * Decides under which name each database is restored, and finds the restores that an earlier run began.
+ * @throws DeployError E_RESTORE if the backup lacks the requested part, or if no name is free
+ */
+async function planRestoreSteps(
+  run: BucketRun,
+  part: RestoreScope,
+  backup: Backup,
+  kept: SavedDefinitions,
+): Promise<RestoreStep[]> {
+  const { sql } = run.connected;
+  const present = await readExistingTables(sql);
+  const isForeign = run.isReadOnly || backup.foreign === true;
+  const recover = isForeign ? null : recoverAdvice(part, present);
+  if (recover !== null) run.notes.unshift(recover);
+  const wanted = await requestedRestores(run, part, backup, kept);
+  const all = await readCounts(run, backup);
+  const countsOf = ({ from }: RestorePlan): RowCounts => all.get(from) ?? {};
+  const begun: RestorePlan[] = [];
+  for (const plan of wanted) {
+    const found = await findEarlierRestore(plan, { sql, part, present, isForeign, counts: countsOf(plan) });
+    if (found !== null) begun.push(found);
+  }
+  const others = wanted.filter(plan => !begun.some(({ from }) => from === plan.from));
+  // Finish the begun restores first: StarRocks may be expiring their old partitions.
+  const plans = [...begun, ...planRestore(part, others, present)];
+  return plans.map(plan => ({ plan, counts: countsOf(plan), isBegun: begun.includes(plan) }));
+}
+
+/** If this backup lacks the requested part, the error names another backup that has it. */
+async function requestedRestores(
+  run: BucketRun,
+  part: RestoreScope,
+  backup: Backup,
+  kept: SavedDefinitions,
+): Promise<RestorePlan[]> {
+  const lacking = databasesWithoutSnapshot(backup, kept);
+  const onlyDefined = kept.definitions.databases.filter(name => !lacking.includes(name));
+  try {
+    return plansUnderOriginalNames(part, backup, onlyDefined);
+  } catch (error) {
+    if (!(error instanceof DeployError) || part.kind === 'all') throw error;
+    const hint = await otherBackupHint(run, backup, restoreScopeName(part));
+    throw hint.includes('--from') ? new DeployError({ ...error.problem, hint }) : error;
+  }
+}
+
+/** Does not fail if the bucket has lost the row counts, because the data can still be restored. */
+async function readCounts(run: BucketRun, { name }: Backup): Promise<ReadonlyMap<string, RowCounts>> {
+  const text = await run.connected.bucket.find(`${name}/${BACKUP_OBJECTS.rows}`);
+  try {
+    return new Map(Object.entries(JSON.parse(text ?? '')));
+  } catch {
+    run.undone.push(`The backup ${name} has lost its numbers of rows, so no restored table is compared with it.`);
+    return new Map();
+  }
+}
+
+/** The backup that a restore reads, with its definitions and its repository in StarRocks. */
+interface RestoreSource {
+  readonly backup: Backup;
+  readonly kept: SavedDefinitions;
+  readonly repository: string;
+}
+
+/**
+ * Restores the data of one database, as the run's next step.
+ * @returns null if that failed; the failure is then among the run's problems
+ */
+async function restoreData(run: BucketRun, step: RestoreStep, origin: RestoreSource): Promise<RestoredTables | null> {
+  const { plan, counts, isBegun } = step;
+  const settings = restoredTableSettings(origin.kept, plan);
+  const to = run.restoreContext(origin.repository);
+  // One RESTORE gives all its tables the same number of replicas. Tables that had fewer are reduced afterwards.
+  const had = settings.reduce((most, one) => Math.max(most, one.replicas), 0);
+  const replicas = Math.min(had, run.storingBackendCount) || to.replicas;
+  let restored: RestoredTables | null = null;
+  try {
+    await run.runSteps([plan], 'E_RESTORE', async () => {
+      restored = await (isBegun ? finishRestore : restoreDatabase)(plan, counts, { ...to, replicas });
+      reportExpiry(run, step, origin, restored);
+      reportOffsets(run, step, origin);
+      await reportRows(run, step, origin, restored);
+      return comparisonText(restored);
+    });
+  } catch (error) {
+    if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
+    const { backup } = origin;
+    await markDamaged(run, backup.name, `StarRocks missed a file of ${plan.from} in a restore`);
+    const what = plan.tables.length === 1 ? `${plan.from}.${plan.tables[0]?.from}` : plan.from;
+    run.problems.push({ ...error.problem, hint: await otherBackupHint(run, backup, what) });
+  }
+  return restored;
+}
+
+function reportExpiry(
+  run: BucketRun,
+  { plan }: RestoreStep,
+  { kept }: RestoreSource,
+  { held, notHeld }: RestoredTables,
+): void {
+  run.undone.push(...notHeld.map(refusedChangeText));
+  // An earlier run may have switched expiry off, and then only the backup has the original setting.
+  const saved = new Map(restoredTableSettings(kept, plan).map(({ table, expiry }) => [table, expiry]));
+  for (const [table, expiry] of held)
+    run.notes.push(...suspendedExpiryNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
+}
+
+/** Reports both times, because a backup that was resumed a day later may have taken a new snapshot. */
+function reportOffsets(run: BucketRun, { plan }: RestoreStep, { backup, kept }: RestoreSource): void {
+  if (restoresAsCopy(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
+  const [read, copied] = [backupStartTime(backup).toISOString(), plan.as_of].map(utcMinuteText);
+  run.notes.push(`The offsets of the routine loads of ${plan.from} are as of ${read}, and its rows as of ${copied}.`);
+}
+
+async function reportRows(
+  run: BucketRun,
+  { plan, isBegun }: RestoreStep,
+  { backup }: RestoreSource,
+  restored: RestoredTables,
+): Promise<void> {
+  const lost = lostRowProblems(table => `${plan.to}.${table}`, restored);
+  // Never offer to swap in a table that lacks rows.
+  run.beside = lost.length === 0 ? swappableTable(plan) : null;
+  if (run.beside !== null) run.notes.push(`To swap it in: npm run restore -- ${run.beside} --swap`);
+  const [first] = plan.tables.filter(({ to }) => restored.tables.get(to)?.lost.length !== 0);
+  if (first === undefined) return;
+  const what = `${plan.from}.${first.from}`;
+  // A resumed restore does not blame the backup: a partition may have been dropped since the earlier run.
+  if (!isBegun) await markDamaged(run, backup.name, `${what} came back without all its rows`);
+  const hint = isBegun ? EXPIRED_SINCE_HINT : await otherBackupHint(run, backup, what);
+  run.problems.push(...lost.map(one => ({ ...one, hint })));
+}
+
+const EXPIRED_SINCE_HINT =
+  'StarRocks may have deleted old partitions since the earlier run. Restore that table again: it comes back beside this one.';
+
+function comparisonText({ tables }: RestoredTables): string {
+  const all = [...tables.values()];
+  const sum = (of: 'equal' | 'unknown') => all.reduce((total, one) => total + one[of], 0);
+  const unknown = sum('unknown');
+  const rest = unknown === 0 ? '' : `; ${unknown} could not be compared`;
+  return `${plural(sum('equal'), 'partition has', 'partitions have')} all rows${rest}`;
+}

@@ -1,0 +1,137 @@
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { DeployError } from '../../base/error.ts';
+import { countRunningBackups, isJobRunning } from '../../remote/starrocks/running-jobs.ts';
+import { publishBackupMetrics } from './backup-metrics.ts';
+import type { BucketRun } from './bucket-run.ts';
+import { checkBackupFiles } from './check-backups.ts';
+import {
+  type Backup,
+  backupFlaw,
+  backupStartTime,
+  coversDatabases,
+  goodBackups,
+  snapshotNamesOf,
+} from './starrocks/manifest.ts';
+import { markForeignBackups } from './starrocks/own-backups.ts';
+import { snapshotStartTime } from './starrocks/snapshot-job.ts';
+import { resumableFiles } from './starrocks/unfinished-backup.ts';
+
+/**
+ * Ends a backup run: checks the files of the backups to keep, deletes the other backups and the files of failed runs,
+ * and updates Prometheus.
+ * @throws DeployError E_STORAGE if a backup cannot be checked; nothing is deleted then
+ */
+export async function checkAndPruneBackups(run: BucketRun): Promise<void> {
+  const keep = run.options.desired.cluster.backup?.keep ?? Number.POSITIVE_INFINITY;
+  const all = (await run.backups()).filter(one => one.foreign !== true);
+  const flawed: string[] = [];
+  // Check the newest first: if one is damaged, an older one is kept instead.
+  for (const [at, one] of all.entries()) {
+    if (run.checked.has(one.name) || surplusBackups(all, keep).includes(one)) continue;
+    const now = await checkBackupFiles(run, one);
+    all[at] = now;
+    const isTold = now.damaged !== undefined && now.damaged.why !== one.damaged?.why;
+    if (backupFlaw(now) !== null && !isTold)
+      flawed.push(`The backup ${now.name} does not count. It ${backupFlaw(now)}.`);
+  }
+  run.advice.push(...flawed);
+  // Delete no backup after finding damage: writing the damage mark may have failed.
+  const isBad = run.problems.some(({ code }) => code === 'E_ROWS_LOST');
+  if (!isBad) await deleteOldBackups(run, keep);
+  await deleteFailedRunFiles(run);
+  await publishBackupMetrics(run);
+}
+
+/** Deletes the backups beyond `keep`. A failure does not affect the new backup, and the next run tries again. */
+async function deleteOldBackups(run: BucketRun, keep: number): Promise<void> {
+  const { bucket, sql } = run.connected;
+  run.doing('deleting old backups');
+  try {
+    if (surplusBackups(await run.backups(), keep).length > 0) {
+      await run.underLock(async () => {
+        // Another run may be restoring one of them, or resuming one of their snapshots.
+        if ((await countRunningBackups(sql)).size > 0) throw new DeployError(BUSY);
+        const old = surplusBackups(await run.backups(), keep);
+        for (const one of old) await bucket.retire(one);
+        run.advice.push(`${plural(old.length, 'old backup was', 'old backups were')} deleted.`);
+      });
+    }
+    await bucket.deleteRetired();
+  } catch (error) {
+    if (!(error instanceof DeployError) || run.options.signal.aborted) throw error;
+    run.notes.push(`Old backups stay until the next run. ${error.problem.message}`);
+  }
+}
+
+const BUSY = {
+  code: 'E_BACKUP',
+  message: 'Another backup or a restore is running.',
+  hint: 'The next backup deletes them.',
+} as const;
+
+/**
+ * Returns this cluster's backups that `keep` newer ones replace. An incomplete, damaged or empty backup replaces none,
+ * because an older one may hold the last copy of a table. The newest proven backup always stays.
+ * @param all the newest first
+ */
+export function surplusBackups(all: readonly Backup[], keep: number): Backup[] {
+  const own = all.filter(one => one.foreign !== true);
+  const proven = own.find(one => one.proven && one.damaged === undefined);
+  const replacing = (old: Backup): Backup[] =>
+    goodBackups(own.slice(0, own.indexOf(old))).filter(
+      ({ databases, chosen }) => Object.keys(databases).length > 0 && coversDatabases(chosen, old.chosen),
+    );
+  return own.filter(one => one !== proven && replacing(one).length >= keep);
+}
+
+/**
+ * How long an unclaimed snapshot stays in a bucket that another cluster shares. That cluster records a snapshot only a
+ * moment after starting it, and release 0.3.0 records none.
+ */
+const SHARED_BUCKET_GRACE_MS = 86_400_000;
+
+/**
+ * Deletes the snapshots and folders that belong to no backup and that no run will resume. Snapshots that this program
+ * did not name stay. If deleting fails, the next run tries again.
+ */
+async function deleteFailedRunFiles(run: BucketRun): Promise<void> {
+  const { bucket } = run.connected;
+  run.doing('deleting what failed runs have left');
+  try {
+    const { snapshots, folders } = await findFailedRunFiles(run, new Date());
+    for (const snapshot of snapshots) await bucket.deleteSnapshot(snapshot);
+    for (const folder of folders) await bucket.remove(...(await bucket.names(`${folder}/`)));
+    if (snapshots.length > 0)
+      run.advice.push(
+        `${plural(snapshots.length, 'snapshot of failed runs was', 'snapshots of failed runs were')} deleted.`,
+      );
+  } catch (error) {
+    if (!(error instanceof DeployError) || run.options.signal.aborted) throw error;
+    run.notes.push(`The files of failed runs stay until the next run. ${error.problem.message}`);
+  }
+}
+
+/**
+ * A snapshot appears first as a running job, then in a progress record, then in a manifest. Listing the candidates
+ * first and then reading these three in that order misses no snapshot that another run advances meanwhile.
+ */
+async function findFailedRunFiles(run: BucketRun, now: Date): Promise<{ snapshots: string[]; folders: string[] }> {
+  const { bucket, sql } = run.connected;
+  const [all, { unfinished: begun }] = [await bucket.snapshots(), await bucket.contents()];
+  const running = (await sql.query('SHOW BACKUP')).filter(isJobRunning).map(job => job['SnapshotName']);
+  const noted = await resumableFiles(bucket, now);
+  const { backups, unreadable, unfinished } = await bucket.contents();
+  const needed = new Set([...running, ...noted.snapshots, ...backups.flatMap(snapshotNamesOf)]);
+  const isShared = markForeignBackups(backups, run.identity).some(({ foreign }) => foreign);
+  const isOver = (since: Date | null) =>
+    since !== null && (!isShared || now.getTime() - since.getTime() > SHARED_BUCKET_GRACE_MS);
+  const snapshots = all.filter(name => !needed.has(name) && isOver(snapshotStartTime(name)));
+  const folders = begun.filter(
+    name => unfinished.includes(name) && !noted.names.has(name) && isOver(backupStartTime({ name })),
+  );
+  if (unreadable.length === 0 || snapshots.length === 0) return { snapshots, folders };
+  run.advice.push(
+    `No manifest names ${abbreviateList(snapshots, 2)}, but ${abbreviateList(unreadable, 2)} may need that, so it stays.`,
+  );
+  return { snapshots: [], folders };
+}

@@ -1,0 +1,209 @@
+import { Semaphore } from '../../../base/semaphore.ts';
+import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
+import { BucketClient, type BucketClientOptions } from './bucket-client.ts';
+import {
+  BACKUP_OBJECTS,
+  type Backup,
+  type BackupDamage,
+  type BackupManifest,
+  isBackupName,
+  isManifestLost,
+  isOfLaterRelease,
+  lostManifestPlaceholder,
+  parseBackupManifest,
+  repositoryName,
+  type StoredObject,
+  snapshotNamesOf,
+} from './manifest.ts';
+
+/** Objects that are read at the same time. */
+const PARALLEL_READS = 8;
+
+/** The backup folders of a cluster, complete or not. */
+export interface BucketContents {
+  /** The newest first. */
+  readonly backups: Backup[];
+  /** Folders with a manifest that this release cannot read, so the snapshots that they need are unknown. */
+  readonly unreadable: string[];
+  /** Folders of runs that have written no manifest. */
+  readonly unfinished: string[];
+}
+
+/** The backups of all clusters with one name. Their folder is next to StarRocks' repository in the bucket. */
+export class BackupBucket {
+  readonly #client: BucketClient;
+  readonly #folder: string;
+  /** The prefix that the folders of all snapshots share. */
+  readonly #snapshots: string;
+
+  constructor(settings: VolumeSettings, options: BucketClientOptions & { readonly cluster: string }) {
+    this.#client = new BucketClient(settings, options);
+    this.#folder = `${options.cluster}/`;
+    this.#snapshots = `__starrocks_repository_${repositoryName(options.cluster)}/__ss_`;
+  }
+
+  /** Whether the bucket answered at a path-style address rather than at its own host name. */
+  get isByPath(): boolean {
+    return this.#client.isByPath;
+  }
+
+  /** @param name the backup's folder and the object: `20261224T010000Z/manifest.json` */
+  write(name: string, content: string | Buffer): Promise<void> {
+    return this.#client.write(`${this.#folder}${name}`, content);
+  }
+
+  /** @param name as for `write` */
+  async read(name: string): Promise<string> {
+    return (await this.readBytes(name)).toString('utf8');
+  }
+
+  readBytes(name: string): Promise<Buffer> {
+    return this.#client.read(`${this.#folder}${name}`);
+  }
+
+  /** Returns the text of an object; null if there is none. */
+  async find(name: string): Promise<string | null> {
+    return (await this.findBytes(name))?.toString('utf8') ?? null;
+  }
+
+  findBytes(name: string): Promise<Buffer | null> {
+    return this.#client.find(`${this.#folder}${name}`);
+  }
+
+  remove(...names: string[]): Promise<void> {
+    return this.#client.delete(names.map(name => `${this.#folder}${name}`));
+  }
+
+  /** Returns the names of all objects in a folder, as `read` takes them. */
+  async names(folder: string): Promise<string[]> {
+    return (await this.objects(folder)).map(({ name }) => `${folder}${name}`);
+  }
+
+  /**
+   * Returns all objects in a folder, with names relative to it.
+   * @param folder ends with a slash
+   */
+  async objects(folder: string): Promise<StoredObject[]> {
+    const found: StoredObject[] = [];
+    for await (const page of this.#client.objects(`${this.#folder}${folder}`)) found.push(...page);
+    return found;
+  }
+
+  /**
+   * Yields the objects of a snapshot, sorted by name.
+   * @param begin a prefix of their names, relative to the snapshot
+   */
+  snapshotObjects(snapshot: string, begin = ''): AsyncGenerator<StoredObject[]> {
+    return this.#client.objects(`${this.#snapshots}${snapshot}/`, begin);
+  }
+
+  async readOfSnapshot(snapshot: string, name: string): Promise<string> {
+    return (await this.#client.read(`${this.#snapshots}${snapshot}/${name}`)).toString('utf8');
+  }
+
+  /** Returns the names of all snapshots in the repository, also of unfinished ones. */
+  snapshots(): Promise<string[]> {
+    return this.#client.folders(this.#snapshots);
+  }
+
+  /** Returns the backups, the newest first. */
+  async backups(): Promise<Backup[]> {
+    return (await this.contents()).backups;
+  }
+
+  async contents(): Promise<BucketContents> {
+    const gate = new Semaphore(PARALLEL_READS);
+    const all = new Set(await this.names(''));
+    const folders = [...new Set([...all].map(name => name.replace(/\/.*/s, '')))].filter(isBackupName);
+    const has = (folder: string, object: string): boolean => all.has(`${folder}/${object}`);
+    const isWritten = (folder: string): boolean => hasBackup(object => has(folder, object));
+    const written = folders.filter(isWritten).toReversed();
+    const read = async (folder: string): Promise<Backup | null> => {
+      const { manifest, fault } = await this.manifestOf(folder);
+      const mark = has(folder, BACKUP_OBJECTS.damaged) ? await this.find(`${folder}/${BACKUP_OBJECTS.damaged}`) : null;
+      const damaged = mark !== null ? readDamage(mark) : fault !== null && ({ why: fault, by: 'manifest' } as const);
+      return manifest && { ...manifest, proven: has(folder, BACKUP_OBJECTS.proof), ...(damaged && { damaged }) };
+    };
+    const found = await Promise.all(written.map(folder => gate.run(() => read(folder))));
+    return {
+      // A manual copy of a backup's folder does not count as another backup.
+      backups: found.flatMap((one, at) => (one !== null && one.name === written[at] ? one : [])),
+      unreadable: written.filter((folder, at) => found[at]?.name !== folder || isManifestLost(found[at])),
+      unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, BACKUP_OBJECTS.deleted)),
+    };
+  }
+
+  /** Reads a manifest, and compares it with its copy. @returns `fault`: a clause if they differ */
+  async manifestOf(name: string): Promise<{ readonly manifest: BackupManifest | null; readonly fault: string | null }> {
+    // The copy is written last and deleted first, so a concurrent run never makes the manifest look lost.
+    const text = await this.find(`${name}/${BACKUP_OBJECTS.manifest}`);
+    const copy = await this.find(`${name}/${BACKUP_OBJECTS.copy}`);
+    const saved = parseBackupManifest(copy ?? '');
+    const fault = `${BACKUP_OBJECTS.manifest} ${text === null ? 'is missing' : 'has changed'}`;
+    if (saved !== null && text !== copy) return { manifest: saved, fault };
+    const manifest = parseBackupManifest(text ?? '');
+    if (manifest !== null || isOfLaterRelease(text ?? copy ?? '')) return { manifest, fault: null };
+    // Another run may have retired it meanwhile.
+    const left = await this.names(`${name}/`);
+    const isGone = !hasBackup(object => left.includes(`${name}/${object}`));
+    return isGone
+      ? { manifest: null, fault: null }
+      : { manifest: lostManifestPlaceholder(name), fault: `${fault}, and has no copy` };
+  }
+
+  /** The backup exists as soon as its manifest is written. */
+  async writeManifest(manifest: BackupManifest): Promise<void> {
+    const text = `${JSON.stringify(manifest, null, 1)}\n`;
+    for (const object of [BACKUP_OBJECTS.manifest, BACKUP_OBJECTS.copy])
+      await this.write(`${manifest.name}/${object}`, text);
+    await this.write(`${manifest.name}/${BACKUP_OBJECTS.done}`, '\n');
+  }
+
+  /**
+   * Removes the manifest, so that the backup no longer exists. Leaves a record for `deleteRetired`, which may run
+   * later.
+   */
+  async retire(backup: BackupManifest): Promise<void> {
+    await this.write(`${backup.name}/${BACKUP_OBJECTS.deleted}`, JSON.stringify(backup));
+    for (const object of [BACKUP_OBJECTS.copy, BACKUP_OBJECTS.manifest]) await this.remove(`${backup.name}/${object}`);
+  }
+
+  /** Deletes the data of retired backups, also of those that an interrupted run has retired. */
+  async deleteRetired(): Promise<void> {
+    const all = await this.names('');
+    const needed = new Set((await this.backups()).flatMap(snapshotNamesOf));
+    for (const note of all.filter(name => name.endsWith(`/${BACKUP_OBJECTS.deleted}`))) {
+      const folder = note.slice(0, -BACKUP_OBJECTS.deleted.length);
+      if (all.includes(`${folder}${BACKUP_OBJECTS.manifest}`)) continue;
+      const retired = parseBackupManifest((await this.find(note)) ?? '');
+      for (const snapshot of retired === null ? [] : snapshotNamesOf(retired))
+        if (!needed.has(snapshot)) await this.deleteSnapshot(snapshot);
+      await this.remove(...all.filter(name => name.startsWith(folder) && name !== note));
+      await this.remove(note);
+    }
+  }
+
+  /** Without its `__info` files, StarRocks restores nothing of a snapshot, so they go first. */
+  async deleteSnapshot(snapshot: string): Promise<void> {
+    for (const begin of ['__info', '']) {
+      for await (const page of this.snapshotObjects(snapshot, begin))
+        await this.#client.delete(page.map(({ name }) => `${this.#snapshots}${snapshot}/${name}`));
+    }
+  }
+}
+
+/** Whether a folder with these objects holds a backup, even one that has lost its manifest. */
+const hasBackup = (has: (object: string) => boolean): boolean =>
+  has(BACKUP_OBJECTS.manifest) ||
+  (!has(BACKUP_OBJECTS.deleted) && [BACKUP_OBJECTS.copy, BACKUP_OBJECTS.done, BACKUP_OBJECTS.proof].some(has));
+
+/** A damage mark counts even if its content cannot be read. */
+function readDamage(text: string): BackupDamage {
+  try {
+    const { why, by } = JSON.parse(text);
+    if (typeof why === 'string') return { why, by: by === 'check' ? by : 'restore' };
+  } catch {
+    // Fall through to the general reason.
+  }
+  return { why: `it has a ${BACKUP_OBJECTS.damaged}`, by: 'restore' };
+}

@@ -1,0 +1,74 @@
+import { isAtLeast, releaseWithoutBuild, seriesOf } from '#compiler/releases/compare.ts';
+import { FIRST_PATCHES_MASKING_KEYS } from '#compiler/releases/release-table.ts';
+import { DeployError } from '../../../base/error.ts';
+import { usesMachineCredentials } from '../../../remote/starrocks/object-storage.ts';
+import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import { type VolumeSettings, withEndpointScheme } from '../../../remote/starrocks/storage-volume.ts';
+import type { ClusterSql } from './cluster-sql.ts';
+
+/**
+ * Returns the properties that StarRocks needs to reach the bucket.
+ * @param isByPath the bucket answers at a path-style address, and may have no host name of its own
+ */
+export function repositoryProperties(settings: VolumeSettings, isByPath: boolean): Readonly<Record<string, string>> {
+  const properties = withEndpointScheme(settings.properties);
+  const address = properties['aws.s3.endpoint'];
+  // AWS requires the bucket in the host name.
+  const needsPath = isByPath && address !== undefined && !/\.amazonaws\.com/.test(address);
+  return {
+    ...(needsPath && { 'aws.s3.enable_path_style_access': 'true' }),
+    ...properties,
+    ...(!usesMachineCredentials(settings) && settings.secrets),
+  };
+}
+
+/** @throws DeployError if an FE of this release would write the bucket's keys into its logs */
+export function checkKeysStayOutOfLogs(release: string, settings: VolumeSettings): void {
+  const version = releaseWithoutBuild(release);
+  const first = FIRST_PATCHES_MASKING_KEYS.find(one => seriesOf(one) === seriesOf(version));
+  const newest = FIRST_PATCHES_MASKING_KEYS.at(-1) ?? version;
+  const masks = first === undefined ? isAtLeast(version, newest) : isAtLeast(version, first);
+  if (masks || usesMachineCredentials(settings)) return;
+  throw new DeployError({
+    code: 'E_BACKUP',
+    message: `StarRocks ${version} writes the keys of the bucket into its log, so no backup was begun.`,
+    hint: `Upgrade to ${first ?? FIRST_PATCHES_MASKING_KEYS[0]} or later. Or let the machines log in to the bucket themselves: \`aws.s3.use_instance_profile: true\` under \`backup.properties\`.`,
+  });
+}
+
+const sameFolder = (a: string, b: string): boolean => a.replace(/\/+$/, '') === b.replace(/\/+$/, '');
+
+/**
+ * Points StarRocks' repository at the bucket. StarRocks can neither show nor change a repository's keys, so it is
+ * dropped and created each time; that deletes nothing in the bucket. A repository that a job uses stays as it is.
+ * @throws DeployError, without the keys
+ */
+export async function recreateRepository(
+  sql: ClusterSql,
+  name: string,
+  settings: VolumeSettings,
+  isByPath: boolean,
+): Promise<void> {
+  const there = (await sql.query('SHOW REPOSITORIES')).find(row => row['RepoName'] === name);
+  if (there !== undefined) {
+    try {
+      await sql.query(`DROP REPOSITORY ${sqlName(name)}`);
+    } catch (error) {
+      if (!(error instanceof SqlFailure)) throw error;
+      if (error.fault === 'refused' && sameFolder(there['Location'] ?? '', settings.location)) return;
+      if (error.fault !== 'does-not-exist') throw error;
+    }
+  }
+  const properties = propertyList(repositoryProperties(settings, isByPath));
+  try {
+    await sql.query(
+      `CREATE REPOSITORY ${sqlName(name)} WITH BROKER ON LOCATION ${sqlLiteral(settings.location)} PROPERTIES (${properties})`,
+    );
+  } catch (error) {
+    if (!(error instanceof SqlFailure)) throw error;
+    // The statement was sent twice, because the first answer was lost.
+    if (error.fault === 'already-exists') return;
+    throw error.without(Object.values(settings.secrets ?? {}));
+  }
+}

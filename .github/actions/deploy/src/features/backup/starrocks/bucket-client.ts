@@ -1,0 +1,226 @@
+import { createHash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DeployError } from '../../../base/error.ts';
+import type { MachineRoute } from '../../../remote/starrocks/cluster-state.ts';
+import {
+  BucketLogin,
+  bucketUrls,
+  isTransientResponse,
+  objectUrlPath,
+  parseS3Location,
+  RoleRefusedError,
+  SHORT_RETRY_PAUSES_MS,
+  type StorageResponse,
+  type StorageService,
+  storageErrorText,
+  withStorageService,
+} from '../../../remote/starrocks/object-storage.ts';
+import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
+import type { StoredObject } from './manifest.ts';
+
+export interface BucketClientOptions {
+  /** The machines that are reachable now. Requests go through them, because the bucket may be open only to them. */
+  readonly machines: () => readonly MachineRoute[];
+  /** The timeout of each attempt. */
+  readonly timeoutMs: number;
+  /** The pauses between retries, once the bucket has answered any request. */
+  readonly pausesMs?: readonly number[];
+  /** Stops the retries. */
+  readonly signal?: AbortSignal;
+}
+
+interface Request {
+  readonly method: 'GET' | 'PUT' | 'POST';
+  /** The URL-encoded part after the bucket's address. */
+  readonly path: string;
+  readonly body?: string | Buffer;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** The limit of S3 for one request. */
+const DELETED_AT_ONCE = 1000;
+
+/**
+ * Reads and writes the objects under a bucket location, through the machines of a cluster. Every request is idempotent,
+ * and is retried after a transient failure. All methods throw DeployError E_STORAGE or E_UNREACHABLE.
+ */
+export class BucketClient {
+  readonly #settings: VolumeSettings;
+  readonly #options: BucketClientOptions;
+  readonly #login: BucketLogin;
+  /** The folder of the location, with its slash. */
+  readonly #base: string;
+  /** The address at which the bucket has answered. */
+  #address: string | null = null;
+
+  constructor(settings: VolumeSettings, options: BucketClientOptions) {
+    this.#settings = settings;
+    this.#options = options;
+    this.#login = new BucketLogin(settings);
+    const { folder } = parseS3Location(settings.location);
+    this.#base = folder === '' ? '' : `${folder}/`;
+  }
+
+  /** Whether the bucket answered at a path-style address rather than at its own host name. */
+  get isByPath(): boolean {
+    return this.#address?.endsWith(`/${parseS3Location(this.#settings.location).bucket}`) === true;
+  }
+
+  async write(name: string, body: string | Buffer): Promise<void> {
+    const answer = await this.#ask({ method: 'PUT', path: objectUrlPath(`${this.#base}${name}`), body });
+    if (answer.status >= 300) throw refusedError(`write ${name}`, answer);
+  }
+
+  /** @returns null if there is no such object */
+  async find(name: string): Promise<Buffer | null> {
+    const answer = await this.#ask({ method: 'GET', path: objectUrlPath(`${this.#base}${name}`) });
+    if (answer.status === 404) return null;
+    if (answer.status >= 300) throw refusedError(`read ${name}`, answer);
+    return answer.bytes;
+  }
+
+  async read(name: string): Promise<Buffer> {
+    const found = await this.find(name);
+    if (found !== null) return found;
+    throw new DeployError({
+      code: 'E_STORAGE',
+      message: `${this.#settings.location} has no object ${name}.`,
+      hint: 'Look for a lifecycle rule of the bucket, or for somebody else who deletes there.',
+    });
+  }
+
+  async delete(names: readonly string[]): Promise<void> {
+    for (let at = 0; at < names.length; at += DELETED_AT_ONCE) {
+      const objects = names
+        .slice(at, at + DELETED_AT_ONCE)
+        .map(name => `<Object><Key>${escapeXml(`${this.#base}${name}`)}</Key></Object>`);
+      const body = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`;
+      const headers = { 'Content-MD5': createHash('md5').update(body).digest('base64') };
+      const answer = await this.#ask({ method: 'POST', path: '?delete=', body, headers });
+      if (answer.status >= 300 || answer.body.includes('<Error>')) throw refusedError('delete old backups', answer);
+    }
+  }
+
+  /**
+   * Yields the objects whose names begin with `folder` and `begin`, up to a thousand at a time, in the order of their names.
+   * Their names are without `folder`. The next page is on its way while the caller works.
+   */
+  async *objects(folder: string, begin = ''): AsyncGenerator<StoredObject[]> {
+    const cut = this.#base.length + folder.length;
+    for await (const page of this.#pages({ prefix: `${this.#base}${folder}${begin}` })) {
+      yield [...page.matchAll(/<Contents>(.*?)<\/Contents>/gs)].map(([, entry = '']) => ({
+        name: unescapeXml(KEY.exec(entry)?.[1] ?? '').slice(cut),
+        size: Number(SIZE.exec(entry)?.[1]),
+        etag: unescapeXml(ETAG.exec(entry)?.[1] ?? '').replaceAll('"', ''),
+      }));
+    }
+  }
+
+  /** Returns the distinct name parts between the prefix `begin` and the next slash, without listing each object. */
+  async folders(begin: string): Promise<string[]> {
+    const prefix = `${this.#base}${begin}`;
+    const found = new Set<string>();
+    for await (const page of this.#pages({ prefix, delimiter: '/' })) {
+      for (const [, name = ''] of page.matchAll(/<CommonPrefixes>\s*<Prefix>([^<]*)\/</g))
+        found.add(unescapeXml(name).slice(prefix.length));
+    }
+    return [...found];
+  }
+
+  async *#pages(asked: Readonly<Record<string, string>>): AsyncGenerator<string> {
+    const page = (token?: string): Promise<StorageResponse> => {
+      const query = new URLSearchParams({ 'list-type': '2', ...asked, ...(token && { 'continuation-token': token }) });
+      // The request signature encodes a space as %20.
+      const coming = this.#ask({ method: 'GET', path: `?${query.toString().replaceAll('+', '%20')}` });
+      // The caller may stop before it waits for this page.
+      coming.catch(() => undefined);
+      return coming;
+    };
+    for (let next: Promise<StorageResponse> | null = page(); next !== null; ) {
+      const answer: StorageResponse = await next;
+      const token = /<NextContinuationToken>([^<]+)</.exec(answer.body)?.[1];
+      const hasMore = answer.body.includes('<IsTruncated>true<');
+      // Never accept a truncated list: an object that is not listed counts as lost.
+      const isWhole = answer.body.includes('</ListBucketResult>') && (!hasMore || token !== undefined);
+      if (answer.status >= 300 || !isWhole) throw refusedError('list its objects', answer);
+      next = hasMore ? page(unescapeXml(token ?? '')) : null;
+      yield answer.body;
+    }
+  }
+
+  async #ask(request: Request): Promise<StorageResponse> {
+    const { pausesMs = SHORT_RETRY_PAUSES_MS, signal } = this.#options;
+    // Until the bucket has answered once, a wrong endpoint is likelier than a transient failure.
+    const hasAnswered = this.#address !== null;
+    for (const ms of hasAnswered ? pausesMs : SHORT_RETRY_PAUSES_MS) {
+      const answer = await this.#askMachines(request).catch(error => {
+        if (hasAnswered && error instanceof DeployError && !(error instanceof RoleRefusedError)) return null;
+        throw error;
+      });
+      if (answer !== null && !isTransientResponse(answer)) return answer;
+      await sleep(ms, undefined, { signal }).catch(() => undefined);
+      if (signal?.aborted) break;
+    }
+    return this.#askMachines(request);
+  }
+
+  /** Asks through each machine until one reaches the bucket. */
+  async #askMachines(request: Request): Promise<StorageResponse> {
+    const { machines, timeoutMs } = this.#options;
+    let last: unknown = null;
+    for (const ask of machines()) {
+      try {
+        const send = (service: StorageService) => this.#send(service, request);
+        const answer = await withStorageService(ask, this.#settings, { key: 'backup', timeoutMs }, send);
+        if (answer !== null) return answer;
+      } catch (error) {
+        if (!(error instanceof DeployError) || error instanceof RoleRefusedError) throw error;
+        last = error;
+      }
+    }
+    throw last ?? unreachableError(this.#settings.location);
+  }
+
+  /** Tries each address that the bucket may have, until one has answered. */
+  async #send(service: StorageService, { path, ...request }: Request): Promise<StorageResponse | null> {
+    const addresses = bucketUrls(service.endpoint, parseS3Location(this.#settings.location).bucket);
+    const keys = await this.#login.keys(service);
+    let first: StorageResponse | null = null;
+    for (const address of this.#address === null ? addresses : [this.#address]) {
+      const sent = service.send({ ...request, url: new URL(`${address}${path}`), keys });
+      const answer: StorageResponse | null = first === null ? await sent : await sent.catch(() => null);
+      if (answer !== null && answer.status < 300) {
+        this.#address = address;
+        return answer;
+      }
+      first ??= answer;
+    }
+    return first;
+  }
+}
+
+const [KEY, SIZE, ETAG] = [/<Key>([^<]*)</, /<Size>(\d+)</, /<ETag>([^<]*)</] as const;
+
+const refusedError = (what: string, answer: StorageResponse): DeployError =>
+  new DeployError({
+    code: 'E_STORAGE',
+    message: `The object storage refuses to ${what}: ${answer.status} (${storageErrorText(answer)}).`,
+    hint: isTransientResponse(answer)
+      ? 'It was asked several times. Run this again when the service works.'
+      : 'Check the keys of the bucket. A backup needs to list, read, write and delete there; a restore to list and read.',
+  });
+
+const unreachableError = (location: string): DeployError =>
+  new DeployError({
+    code: 'E_UNREACHABLE',
+    message: `No machine was reached, so nobody could ask ${location}.`,
+    hint: 'Start a machine of this cluster, or check its SSH server.',
+  });
+
+const escapeXml = (name: string): string => name.replace(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`);
+
+const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+const unescapeXml = (xml: string): string =>
+  xml.replace(/&(?:#(x?[\da-f]+)|(\w+));/gi, (all, code?: string, name = '') =>
+    code === undefined ? (ENTITIES[name] ?? all) : String.fromCodePoint(Number(`0${code}`)),
+  );

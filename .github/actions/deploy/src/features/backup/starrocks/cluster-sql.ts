@@ -1,0 +1,100 @@
+import { DeployError, nullOnDeployError } from '../../../base/error.ts';
+import type { SqlConnection } from '../../../remote/starrocks/client.ts';
+import { type FeQueryOptions, type MachineRoute, sqlAccessTo } from '../../../remote/starrocks/cluster-state.ts';
+import { isPasswordError, logInToFe } from '../../../remote/starrocks/login.ts';
+import { connectToAny, type RetryPolicy } from '../../../remote/starrocks/retry.ts';
+import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+import { isTransientFailure, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import { SqlSession } from '../../../remote/starrocks/sql-session.ts';
+
+interface Options extends FeQueryOptions {
+  /** The FEs whose machines are reached now. */
+  readonly frontends: () => readonly MachineRoute[];
+  /** Returns the address of the leader's machine; null if no FE answers. */
+  readonly leader: () => Promise<string | null>;
+  /** Connects again to machines whose connection has broken. @returns false if that would do harm now */
+  readonly reconnect: () => Promise<boolean>;
+  /** How long `query` waits for an FE that answers. */
+  readonly retry: Pick<RetryPolicy, 'limitMs' | 'pauseMs'>;
+}
+
+/**
+ * An SQL session for work that takes hours: it keeps one connection while that lasts, then fails over to another FE.
+ */
+export class ClusterSql {
+  readonly #options: Options;
+  readonly #session = new SqlSession({
+    logIn: () => this.#logInToAny(),
+    disconnectsAfter: error => !(error instanceof SqlFailure) || isTransientFailure(error),
+  });
+  /** The address of this session's FE, and that of the last known leader. */
+  #at: string | null = null;
+  #leader: string | null = null;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /**
+   * Waits while no FE leads or answers, so the statement may arrive twice.
+   * @throws DeployError if StarRocks refuses, or after the limit of `retry` without an answer
+   */
+  query(statement: string): Promise<SqlRow[]> {
+    const policy: RetryPolicy = { ...this.#options.retry, shouldRetry: error => this.#recoverFrom(error) };
+    return this.#session.retrying(policy, sql => sql.query(statement));
+  }
+
+  /**
+   * Sends the statement to the leader, because other FEs would answer it from their own state instead of forwarding it.
+   * Falls back to another FE if the leader cannot be reached.
+   */
+  async ofLeader(statement: string): Promise<SqlRow[]> {
+    this.#leader = (await this.#options.leader()) ?? this.#leader;
+    if (this.#leader !== null && this.#leader !== this.#at) this.close();
+    return this.query(statement);
+  }
+
+  /**
+   * Sends a statement that must not arrive twice, without a retry.
+   * @throws DeployError, also if only the answer was lost
+   */
+  once(statement: string): Promise<SqlRow[]> {
+    return this.#session.once(sql => sql.query(statement));
+  }
+
+  /**
+   * Sends a query without a retry, because it may simply be too slow for the timeout.
+   * @returns null if it fails
+   */
+  ask(statement: string): Promise<SqlRow[] | null> {
+    return nullOnDeployError(this.once(statement));
+  }
+
+  /** Closes the connection. The next statement logs in again. */
+  close(): void {
+    this.#session.disconnect();
+  }
+
+  /** Connects to the machines again if the failure was one of SSH. @returns whether another attempt may succeed */
+  async #recoverFrom(error: unknown): Promise<boolean> {
+    if (error instanceof SqlFailure) return isTransientFailure(error);
+    return error instanceof DeployError && !isPasswordError(error) && this.#options.reconnect();
+  }
+
+  #logInToAny(): Promise<SqlConnection> {
+    const leads = ({ address }: MachineRoute): number => Number(address === this.#leader);
+    const leaderFirst = this.#options.frontends().toSorted((a, b) => leads(b) - leads(a));
+    return connectToAny(leaderFirst, fe => this.#logIn(fe), { isFinal: isPasswordError });
+  }
+
+  /** The settings are part of the login, so that an FE which hangs on them is passed over. */
+  async #logIn(fe: MachineRoute): Promise<SqlConnection> {
+    const { sql } = await logInToFe(sqlAccessTo(fe, this.#options));
+    // Without a limit of its own, StarRocks goes on with a query that nobody waits for any more.
+    await sql.query(`SET query_timeout = ${this.#options.timeoutMs / 1000}`);
+    // Otherwise an FE may answer COUNT(*) from stored numbers, which are wrong for minutes after a restore.
+    await sql.query('SET enable_rewrite_simple_agg_to_meta_scan = false');
+    this.#at = fe.address;
+    return sql;
+  }
+}

@@ -1,0 +1,224 @@
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { DeployError, nullOnDeployError } from '../../../base/error.ts';
+import { roughDuration } from '../../../planner/verify/time-span.ts';
+import {
+  BACKUP_INTERRUPTED,
+  BUCKET_HINT,
+  type CopyContext,
+  DatabaseCopy,
+  type FinishedCopy,
+  waitForNextPoll,
+} from './copy-database.ts';
+import { readPartitions } from './partitions.ts';
+import type { Database } from './snapshot-job.ts';
+import type { BackupProgressRecord } from './unfinished-backup.ts';
+
+/**
+ * Copies databases into the bucket, all at once: their snapshots are then of nearly the same moment, and StarRocks
+ * finishes them even if the run ends. The BEs upload one job after another, so a job counts as stalled only while all
+ * jobs are.
+ */
+export class BackupCopier {
+  readonly #copies: readonly DatabaseCopy[];
+  readonly #note: BackupProgressRecord;
+  readonly #to: CopyContext;
+  readonly #meter: UploadMeter;
+  #sign = '';
+  #since = performance.now();
+
+  constructor(databases: readonly Database[], note: BackupProgressRecord, to: CopyContext) {
+    this.#copies = databases.map(one => new DatabaseCopy(one, note.snapshots.get(one.name) ?? null, to));
+    this.#note = note;
+    this.#to = to;
+    this.#meter = new UploadMeter(to);
+  }
+
+  /**
+   * Waits for one database, and keeps the other copies going meanwhile.
+   * @throws DeployError E_BACKUP if only this database cannot be copied; any other code means that none can
+   */
+  async waitForCopy({ name }: Database): Promise<FinishedCopy> {
+    const copy = this.#copies.find(({ database }) => database.name === name);
+    for (;;) {
+      const end = copy?.end ?? null;
+      if (end === null) await this.#advance();
+      else if (!('error' in end)) return end;
+      else if (end.upload === undefined || this.#copies.some(isCopied)) throw end.error;
+      else throw refusedUpload(end.upload);
+    }
+  }
+
+  /** Waits for all databases, but not beyond this moment. @returns whether they have ended */
+  async waitUntil(moment: Date): Promise<boolean> {
+    do await this.#advance();
+    while (this.#open.length > 0 && new Date() < moment);
+    return this.#open.length === 0;
+  }
+
+  get #open(): readonly DatabaseCopy[] {
+    return this.#copies.filter(({ end }) => end === null);
+  }
+
+  async #advance(): Promise<void> {
+    const { pace, signal, doing } = this.#to;
+    if (this.#sign !== '') await waitForNextPoll(pace, signal, BACKUP_INTERRUPTED);
+    const open = this.#open;
+    for (const copy of open) await copy.readJobRow();
+    const unchangedMs = performance.now() - this.#since;
+    await this.#meter.measure(this.#copies, unchangedMs);
+    const sign = [this.#meter.bytes, ...open.map(copy => copy.signOfLife)].join();
+    const isStill = sign === this.#sign;
+    if (!isStill) [this.#sign, this.#since] = [sign, performance.now()];
+    for (const copy of open) await copy.handleJobRow(isStill ? unchangedMs : 0);
+    await this.#save();
+    await this.#begin(this.#open.filter(({ isDue }) => isDue));
+    if (this.#open.length > 0) doing(this.#text());
+  }
+
+  async #begin(due: readonly DatabaseCopy[]): Promise<void> {
+    if (due.length === 0) return;
+    const { underLock, doing, signal } = this.#to;
+    await underLock(async () => {
+      await this.#note.checkOwner();
+      for (const copy of due) {
+        if (signal.aborted) throw new DeployError(BACKUP_INTERRUPTED);
+        doing(`beginning with ${copy.database.name}`);
+        await copy.begin();
+        await this.#save();
+      }
+    });
+  }
+
+  #save(): Promise<void> {
+    return this.#note.save(
+      new Map(this.#copies.flatMap(({ database, begun }) => (begun ? [[database.name, begun]] : []))),
+    );
+  }
+
+  #text(): string {
+    const open = this.#open;
+    const what = open.length === 1 ? open[0]?.database.name : plural(open.length, 'database');
+    const uploads = open.some(copy => copy.isUploading);
+    const [error] = open.flatMap(copy => copy.error ?? []);
+    const doing = uploads ? (this.#meter.text ?? 'uploading') : open[0]?.doing;
+    return `backing up ${what}: ${doing}${error === undefined ? '' : `; trying again after: ${error}`}`;
+  }
+}
+
+const isCopied = ({ end }: DatabaseCopy): boolean => end !== null && !('error' in end);
+
+const refusedUpload = (why: string): DeployError =>
+  new DeployError({
+    code: 'E_STORAGE',
+    step: 'backup',
+    message: `StarRocks cannot write to the bucket: ${why}.`,
+    hint: BUCKET_HINT,
+  });
+
+/** The bytes of a backup that were in the bucket at one moment. */
+export interface UploadReading {
+  readonly ms: number;
+  readonly bytes: number;
+}
+
+/** A small upload ends before the first reading. */
+const POLLS_PER_READING = 10;
+/** The pause after a reading is this many times as long as the reading: a million objects are a thousand requests. */
+const PAUSE_FACTOR = 20;
+/** The number of readings over which the upload rate is averaged. */
+const WINDOW = 20;
+
+/** Measures how much of a backup the bucket has. StarRocks only tells how many tablets are left. */
+class UploadMeter {
+  readonly #to: CopyContext;
+  /** By snapshot: its expected size, its size in the bucket, and whether it was finished when it was listed. */
+  readonly #sizes = new Map<string, { readonly expected: number; readonly bytes: number; readonly isAll: boolean }>();
+  #readings: readonly UploadReading[] = [];
+  #expected = 0;
+  #last = performance.now();
+  #tookMs = 0;
+
+  constructor(to: CopyContext) {
+    this.#to = to;
+  }
+
+  get bytes(): number {
+    return this.#readings.at(-1)?.bytes ?? 0;
+  }
+
+  /** The progress as text; null before the first reading. */
+  get text(): string | null {
+    return uploadProgressText(this.#readings, this.#expected);
+  }
+
+  /**
+   * Takes a reading if one is due.
+   * @param stillMs for how long nothing was seen to move: a large tablet shows its progress only in the bucket
+   */
+  async measure(copies: readonly DatabaseCopy[], stillMs: number): Promise<void> {
+    const { pace } = this.#to;
+    const restMs = Math.max(POLLS_PER_READING * pace.pollMs, PAUSE_FACTOR * this.#tookMs);
+    const begun = performance.now();
+    if (!copies.some(copy => copy.isUploading)) this.#last = begun;
+    if (begun - this.#last < (stillMs < pace.stillMs / 2 ? restMs : Math.min(restMs, pace.stillMs / 4))) return;
+    let [bytes, expected] = [0, 0];
+    for (const copy of copies) {
+      const size = await this.#sizeOf(copy);
+      [bytes, expected] = [bytes + size.bytes, expected + (size.isAll ? size.bytes : size.expected)];
+    }
+    this.#last = performance.now();
+    this.#tookMs = this.#last - begun;
+    this.#expected = expected;
+    this.#readings = [...this.#readings, { ms: this.#last, bytes }].slice(-WINDOW);
+  }
+
+  async #sizeOf({ database, begun, end }: DatabaseCopy): Promise<{ bytes: number; expected: number; isAll: boolean }> {
+    if (begun === null) return { bytes: 0, expected: 0, isAll: false };
+    const before = this.#sizes.get(begun.snapshot);
+    if (before?.isAll === true) return before;
+    const size = {
+      expected: before?.expected || (await this.#expectedOf(database.name, begun.tables)),
+      // A failed listing must not fail the copy.
+      bytes: (await nullOnDeployError(this.#bytesOf(begun.snapshot))) ?? before?.bytes ?? 0,
+      isAll: end !== null,
+    };
+    this.#sizes.set(begun.snapshot, size);
+    return size;
+  }
+
+  async #expectedOf(database: string, tables: readonly string[]): Promise<number> {
+    const partitions = await readPartitions(this.#to.sql, database);
+    return tables
+      .flatMap(table => [...(partitions.get(table)?.values() ?? [])])
+      .reduce((sum, one) => sum + one.bytes, 0);
+  }
+
+  async #bytesOf(snapshot: string): Promise<number> {
+    let bytes = 0;
+    for await (const page of this.#to.bucket.snapshotObjects(snapshot)) for (const { size } of page) bytes += size;
+    return bytes;
+  }
+}
+
+/**
+ * Returns text such as `1.2 TB of about 5.0 TB, 240 MB/s, 5 h to go`; null without a reading.
+ * @param expected bytes according to the BEs' last reports; the bucket may already have more
+ */
+export function uploadProgressText(readings: readonly UploadReading[], expected: number): string | null {
+  const [first, last] = [readings[0], readings.at(-1)];
+  if (first === undefined || last === undefined) return null;
+  const left = expected - last.bytes;
+  const perSecond = last.bytes > first.bytes ? (1000 * (last.bytes - first.bytes)) / (last.ms - first.ms) : 0;
+  return [
+    `${sizeText(last.bytes)}${left > 0 ? ` of about ${sizeText(expected)}` : ''}`,
+    ...(perSecond > 0 ? [`${sizeText(perSecond)}/s`] : []),
+    ...(perSecond > 0 && left > 0 ? [`${roughDuration(left / perSecond)} to go`] : []),
+  ].join(', ');
+}
+
+function sizeText(bytes: number): string {
+  const units = ['B', 'KB', 'MB', 'GB', 'TB'];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  const amount = bytes / 1024 ** power;
+  return `${amount.toFixed(power > 0 && amount < 100 ? 1 : 0)} ${units[power]}`;
+}

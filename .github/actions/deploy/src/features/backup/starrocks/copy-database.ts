@@ -1,0 +1,251 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DeployError, type Problem } from '../../../base/error.ts';
+import { roughDuration } from '../../../planner/verify/time-span.ts';
+import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
+import { SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sql-failure.ts';
+import type { BackupBucket } from './backup-bucket.ts';
+import type { ClusterSql } from './cluster-sql.ts';
+import type { CopiedDatabase, MissingData } from './manifest.ts';
+import { countPartitionRows, currentCounts, type RowCounts } from './row-counts.ts';
+import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from './snapshot-info.ts';
+import {
+  beginSnapshot,
+  type Database,
+  type ExcludedTables,
+  jobProgress,
+  lastBackupJob,
+  NO_UTF_8_REASON,
+  notCopiedError,
+  progressFingerprint,
+  type StartedSnapshot,
+  snapshotStartTime,
+} from './snapshot-job.ts';
+
+export interface JobContext {
+  readonly sql: ClusterSql;
+  readonly repository: string;
+  /** Runs `work` under the cluster's lock, so that no deploy runs meanwhile. */
+  readonly underLock: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly doing: (what: string) => void;
+  readonly signal: AbortSignal;
+  readonly pace: JobPolling;
+}
+
+export interface CopyContext extends JobContext {
+  readonly bucket: BackupBucket;
+}
+
+export interface JobPolling {
+  readonly pollMs: number;
+  /** A job that shows an error and no progress for so long will not succeed. */
+  readonly stillMs: number;
+}
+
+export interface FinishedCopy extends CopiedDatabase {
+  /** The row counts of the partitions that were counted at the version that the snapshot holds. */
+  readonly rows: RowCounts;
+  readonly missing: readonly MissingData[];
+  /** An interrupted run began this copy. */
+  readonly resumed: boolean;
+}
+
+/** Why a database is not copied. */
+interface Failure {
+  readonly error: DeployError;
+  /** The error of the BEs, if they could not write to the bucket. */
+  readonly upload?: string;
+}
+
+const TRIES = 2;
+/** A BE phase that shows no error may stall this many times `stillMs`. The leader's own phases take only seconds. */
+const BE_WORK_FACTOR = 6;
+
+/**
+ * The copy of one database into the bucket. Resumes the snapshot of an interrupted run, and retries once if StarRocks
+ * cancels a snapshot, for example after a change of leader.
+ */
+export class DatabaseCopy {
+  readonly database: Database;
+  /** null while no snapshot is in progress. */
+  begun: StartedSnapshot | null;
+  /** The result; null until the copy has ended. */
+  end: FinishedCopy | Failure | null = null;
+  /** The current activity, for the progress display. */
+  doing = 'beginning';
+  /** The error of a task that StarRocks is retrying. */
+  error: string | null = null;
+  /** Whether the database needs a snapshot and no other job blocks it. */
+  isDue = false;
+  readonly #to: CopyContext;
+  #row: SqlRow | undefined;
+  #tries = 0;
+  #without: ExcludedTables | null = null;
+
+  /** @param begun the snapshot that an interrupted run began, if any */
+  constructor(database: Database, begun: StartedSnapshot | null, to: CopyContext) {
+    this.database = database;
+    this.begun = begun;
+    this.#to = to;
+  }
+
+  /** Changes while the job makes progress. */
+  get signOfLife(): string {
+    return `${this.#row?.['SnapshotName']} ${progressFingerprint(this.#row ?? {})}`;
+  }
+
+  get isUploading(): boolean {
+    return this.end === null && this.doing === 'uploading';
+  }
+
+  /** Reads the row of the last job. */
+  readJobRow(): Promise<void> {
+    return this.#alone(async () => {
+      this.#row = await lastBackupJob(this.#to.sql, this.database);
+    });
+  }
+
+  /**
+   * Reacts to the row that `readJobRow` has read.
+   * @param stillMs for how long no job has made progress
+   */
+  handleJobRow(stillMs: number): Promise<void> {
+    return this.#alone(() => (this.begun === null ? this.#awaitTurn(stillMs) : this.#follow(this.begun, stillMs)));
+  }
+
+  begin(): Promise<void> {
+    return this.#alone(async () => {
+      this.isDue = false;
+      this.#tries++;
+      this.begun = await beginSnapshot(this.database, this.#to, this.#without);
+    });
+  }
+
+  /** Runs `work`. An error that concerns only this database ends its copy, and leaves the others running. */
+  async #alone(work: () => Promise<void>): Promise<void> {
+    if (this.end !== null) return;
+    try {
+      await work();
+    } catch (error) {
+      // Somebody may have dropped it meanwhile.
+      if (error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.fault))
+        this.end = { error: notCopiedError(this.database, starrocksMessageClause(error.message)) };
+      else if (error instanceof DeployError && error.problem.code === 'E_BACKUP') this.end = { error };
+      else throw error;
+    }
+  }
+
+  /** StarRocks runs one job of a database at a time. */
+  async #awaitTurn(stillMs: number): Promise<void> {
+    const row = this.#row;
+    this.isDue = row === undefined || !isJobRunning(row);
+    if (row === undefined || this.isDue) return;
+    const { SnapshotName: other = '', State: state } = row;
+    this.doing = `waiting until the backup ${other} has ended`;
+    const why = this.#overdue(row, stillMs);
+    if (why === null) return;
+    // FE metadata restored from a backup contains that backup's own job, which stays pending for ever.
+    if (state === 'PENDING' && snapshotStartTime(other) !== null) return this.#cancel();
+    const hint = `If nobody needs it, run \`CANCEL BACKUP FROM ${this.database.name}\`, and back up again.`;
+    throw notCopiedError(this.database, `the backup ${other} is in the way, and ${why}`, hint);
+  }
+
+  async #follow(begun: StartedSnapshot, stillMs: number): Promise<void> {
+    const row = this.#row;
+    const now = row?.['SnapshotName'] === begun.snapshot ? jobProgress(row, stillMs >= this.#to.pace.stillMs) : null;
+    // StarRocks remembers only the last job of a database, so the bucket may have the snapshot all the same.
+    if (row === undefined || now === null)
+      return this.#finish(begun, 'another backup or a restore has taken its place');
+    if (now.kind === 'finished') return this.#finish(begun, 'the bucket does not have it');
+    if (now.kind === 'cancelled') return this.#again(now.why);
+    if (now.kind !== 'running') return this.#giveUp(now.why, row);
+    const overdue = this.#overdue(row, stillMs);
+    if (overdue !== null) {
+      await this.#cancel();
+      return this.#again(overdue);
+    }
+    [this.doing, this.error] = [now.doing, now.error];
+    // After these states the snapshot is taken and only the upload remains, so count the rows now.
+    if (!/^(PENDING|SNAPSHOTING)$/.test(row['State'] ?? '')) await this.#counted(begun);
+  }
+
+  /** Returns a reason if the job has stalled for too long, even without an error; otherwise null. */
+  #overdue({ State: state = '' }: SqlRow, stillMs: number): string | null {
+    const limitMs = (/^(SNAPSHOTING|UPLOADING)$/.test(state) ? BE_WORK_FACTOR : 1) * this.#to.pace.stillMs;
+    return stillMs < limitMs ? null : `it has stayed in ${state} without progress for ${roughDuration(limitMs / 1000)}`;
+  }
+
+  async #giveUp(why: string, { State: state }: SqlRow): Promise<void> {
+    await this.#cancel();
+    if (state !== 'UPLOADING') return this.#again(why);
+    this.end = { error: notCopiedError(this.database, why, BUCKET_HINT), upload: why };
+  }
+
+  async #cancel(): Promise<void> {
+    await this.#to.sql.query(`CANCEL BACKUP FROM ${sqlName(this.database.name)}`);
+  }
+
+  #again(why: string): void {
+    if (this.#tries >= TRIES) throw notCopiedError(this.database, why);
+    [this.begun, this.doing, this.error] = [null, 'beginning again', null];
+  }
+
+  async #counted(begun: StartedSnapshot): Promise<RowCounts> {
+    if (begun.rows !== undefined) return begun.rows;
+    const rows = await countPartitionRows(this.#to.sql, this.database.name, begun.tables);
+    this.begun = { ...begun, rows };
+    return rows;
+  }
+
+  /**
+   * Reads from the snapshot itself which tables and versions it holds.
+   * @param absent the reason to give if the bucket does not have the snapshot
+   */
+  async #finish(begun: StartedSnapshot, absent: string): Promise<void> {
+    const { snapshot } = begun;
+    const info = await readSnapshotInfo(this.#to.bucket, snapshot);
+    if (info === null) return this.#again(absent);
+    const { timestamp } = info;
+    const spoilt = tablesWithGarbledNames(info, begun.tables);
+    if (spoilt !== null) {
+      this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: NO_UTF_8_REASON };
+      return this.#again(NO_UTF_8_REASON);
+    }
+    const versions = snapshotPartitionVersions(info);
+    const absentees = begun.tables.filter(table => !versions.has(table));
+    const why = 'StarRocks has left it out of the snapshot';
+    this.end = {
+      snapshot,
+      timestamp,
+      as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
+      resumed: this.#tries === 0,
+      tables: begun.tables.filter(table => versions.has(table)),
+      rows: currentCounts(await this.#counted(begun), versions),
+      missing: [...begun.missing, ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why }))],
+    };
+  }
+}
+
+/**
+ * Waits for one polling interval.
+ * @throws DeployError as soon as the run is cancelled; StarRocks' job continues
+ */
+export async function waitForNextPoll(
+  { pollMs }: JobPolling,
+  signal: AbortSignal,
+  interrupted: Omit<Problem, 'host'>,
+): Promise<void> {
+  await sleep(pollMs, undefined, { signal }).catch(() => undefined);
+  if (signal.aborted) throw new DeployError(interrupted);
+}
+
+export const BACKUP_INTERRUPTED = {
+  code: 'E_CANCELLED',
+  step: 'backup',
+  message: 'The run was interrupted before its backup was complete.',
+  hint: 'StarRocks goes on copying, and the next run completes the backup. To stop StarRocks too, run `CANCEL BACKUP FROM` with the name of each database.',
+} as const;
+
+export const BUCKET_HINT =
+  'Check that every machine with a BE reaches the bucket, and that the keys under `backup.secrets` may write there.';

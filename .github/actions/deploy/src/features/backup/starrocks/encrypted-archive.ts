@@ -1,0 +1,109 @@
+import { createCipheriv, createDecipheriv, createHash, pbkdf2Sync, randomBytes } from 'node:crypto';
+import { Readable, type Transform } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip, createGzip } from 'node:zlib';
+import { DeployError } from '../../../base/error.ts';
+
+/**
+ * An archive in the bucket: compressed, encrypted, and cut into objects. The format is that of
+ * `openssl enc -aes-256-cbc -pbkdf2 -iter 100000`, so that people can open it without this program.
+ */
+export interface EncryptedArchive {
+  readonly parts: number;
+  /** The hash of the unencrypted archive. Only a holder of the key can forge objects that match it. */
+  readonly sha256: string;
+}
+
+export interface ArchiveLocation {
+  readonly bucket: {
+    write(name: string, content: Buffer): Promise<void>;
+    readBytes(name: string): Promise<Buffer>;
+  };
+  /** The archive's objects are named `name`, a dot and a number. */
+  readonly name: string;
+  readonly key: string;
+}
+
+/** Each object must get through SSH within the limit of one query. */
+const PART_BYTES = 4 * 2 ** 20;
+const SALTED = Buffer.from('Salted__');
+const SALT_BYTES = 8;
+const CIPHER = 'aes-256-cbc';
+
+const partName = (name: string, part: number): string => `${name}.${String(part).padStart(5, '0')}`;
+
+function keyAndVector(key: string, salt: Buffer): [Buffer, Buffer] {
+  const derived = pbkdf2Sync(key, salt, 100_000, 48, 'sha256');
+  return [derived.subarray(0, 32), derived.subarray(32)];
+}
+
+/**
+ * Encrypts and uploads an archive of any size, with one object in memory. Passes on errors of the archive or bucket.
+ */
+export async function uploadEncrypted(
+  archive: AsyncIterable<Buffer>,
+  { bucket, name, key }: ArchiveLocation,
+): Promise<EncryptedArchive> {
+  const salt = randomBytes(SALT_BYTES);
+  const hash = createHash('sha256');
+  let parts = 0;
+  const hashed = async function* () {
+    for await (const chunk of archive) {
+      hash.update(chunk);
+      yield chunk;
+    }
+  };
+  const upload = async (chunks: AsyncIterable<Buffer>) => {
+    let held: Buffer[] = [SALTED, salt];
+    let bytes = 0;
+    for await (const chunk of chunks) {
+      if (bytes >= PART_BYTES) {
+        await bucket.write(partName(name, parts++), Buffer.concat(held));
+        [held, bytes] = [[], 0];
+      }
+      held.push(chunk);
+      bytes += chunk.length;
+    }
+    await bucket.write(partName(name, parts++), Buffer.concat(held));
+  };
+  await pipeline(hashed, createGzip(), createCipheriv(CIPHER, ...keyAndVector(key, salt)), upload);
+  return { parts, sha256: hash.digest('hex') };
+}
+
+/**
+ * Yields the archive.
+ * @throws DeployError E_METADATA, at the latest after the last byte, if the key is wrong or an object has changed;
+ * E_STORAGE if one is missing
+ */
+export async function* downloadDecrypted(
+  { parts, sha256 }: EncryptedArchive,
+  { bucket, name, key }: ArchiveLocation,
+): AsyncGenerator<Buffer> {
+  const first = await bucket.readBytes(partName(name, 0));
+  const start = SALTED.length + SALT_BYTES;
+  const downloaded = async function* () {
+    yield first.subarray(start);
+    for (let part = 1; part < parts; part++) yield await bucket.readBytes(partName(name, part));
+  };
+  const decipher: Transform = createDecipheriv(CIPHER, ...keyAndVector(key, first.subarray(SALTED.length, start)));
+  const plain = createGunzip();
+  // Any error here also surfaces in the loop below.
+  pipeline(Readable.from(downloaded(), { highWaterMark: 1 }), decipher, plain).catch(() => undefined);
+  const hash = createHash('sha256');
+  try {
+    for await (const chunk of plain) {
+      hash.update(chunk);
+      yield chunk;
+    }
+  } catch (error) {
+    throw error instanceof DeployError ? error : unreadableError(name);
+  }
+  if (hash.digest('hex') !== sha256) throw unreadableError(name);
+}
+
+const unreadableError = (name: string): DeployError =>
+  new DeployError({
+    code: 'E_METADATA',
+    message: `${name} cannot be read: the secret key of the bucket is not the one that encrypted it, or its objects are damaged.`,
+    hint: 'Try another backup with `--from`. With an earlier key, open it by hand: see .github/actions/deploy/docs/restore.md#lost-metadata.',
+  });

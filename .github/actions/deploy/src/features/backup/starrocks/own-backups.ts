@@ -1,0 +1,68 @@
+import type { FrontendRow, World } from '../../../planner/world/world.ts';
+import {
+  type Backup,
+  backupFlaw,
+  backupStartTime,
+  coversDatabases,
+  type DatabaseChoice,
+  goodBackups,
+} from './manifest.ts';
+
+/** What tells a cluster from another one of the same name. */
+export interface ClusterIdentity {
+  /** null if the machines hold no cluster. */
+  readonly id: string | null;
+  /** null if no FE has answered. */
+  readonly frontends: readonly Pick<FrontendRow, 'name' | 'host'>[] | null;
+}
+
+/** Takes the cluster id from the FEs' rows, or else from the machines' disks. */
+export function clusterIdentity(frontends: readonly FrontendRow[] | null, hosts: World['hosts']): ClusterIdentity {
+  const stored = Object.values(hosts).flatMap(machine =>
+    machine.known
+      ? [machine.value.fe.cluster_id, machine.value.fe.state.member, ...Object.values(machine.value.be).map(idOf)]
+      : [],
+  );
+  return { id: frontends?.[0]?.cluster_id ?? stored.find(id => id) ?? null, frontends };
+}
+
+const idOf = (data: { readonly cluster_id: string | null } | undefined): string | null => data?.cluster_id ?? null;
+
+/** Marks the backups that another cluster has made. */
+export const markForeignBackups = (all: readonly Backup[], cluster: ClusterIdentity): Backup[] =>
+  all.map(one => (isOwn(one, cluster) ? one : { ...one, foreign: true }));
+
+/**
+ * A backup of format 1 has no cluster id. It is this cluster's if the FE that supplied its metadata is a member now,
+ * and had joined before the backup began.
+ */
+function isOwn(backup: Backup, { id, frontends }: ClusterIdentity): boolean {
+  if (backup.cluster_id !== undefined) return backup.cluster_id === id;
+  if (frontends === null) return true;
+  const { host: from } = backup.metadata ?? {};
+  // The name of a backup is cut to seconds.
+  const begun = backupStartTime(backup).getTime() + 1000;
+  return frontends.some(({ name, host }) => (from === undefined || host === from) && joinedAt(name) < begun);
+}
+
+/** An FE is named `10.0.0.1_9010_1797537215440`, with the time in ms at which it was added. */
+const joinedAt = (name: string): number => Number(/_(\d{13})$/.exec(name)?.[1] ?? 0);
+
+/** The state of a cluster's backups, which `status` and the alerts report. */
+export interface BackupHealth {
+  /** The complete and undamaged backups, the newest first. */
+  readonly good: readonly Backup[];
+  /** The newest backup, if it is damaged or incomplete. */
+  readonly flawed: { readonly backup: Backup; readonly flaw: string } | null;
+}
+
+/**
+ * @param all the newest first
+ * @param wanted the databases that cluster.yaml chooses; a backup of fewer databases is ignored
+ */
+export function backupHealth(all: readonly Backup[], wanted: DatabaseChoice): BackupHealth {
+  const own = all.filter(one => one.foreign !== true && coversDatabases(one.chosen, wanted));
+  const [backup] = own;
+  const flaw = backup === undefined ? null : backupFlaw(backup);
+  return { good: goodBackups(own), flawed: backup === undefined || flaw === null ? null : { backup, flaw } };
+}

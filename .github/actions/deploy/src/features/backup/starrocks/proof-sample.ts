@@ -1,0 +1,155 @@
+import { createHash } from 'node:crypto';
+import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import type { BackupBucket } from './backup-bucket.ts';
+import type { ClusterSql } from './cluster-sql.ts';
+import type { BackupManifest } from './manifest.ts';
+import { readPartitions } from './partitions.ts';
+import { isCountCurrent, type RowCounts } from './row-counts.ts';
+
+/** A partition of a backup whose rows were counted. */
+export interface SamplePartition {
+  readonly database: string;
+  readonly table: string;
+  /** Its name; null if it is the whole table. */
+  readonly partition: string | null;
+  /** The size of one replica. */
+  readonly bytes: number;
+  /** The original has not been written to since the backup, so its values can be compared too. */
+  readonly unchanged: boolean;
+}
+
+/** A proof restores no more than this, unless each partition is larger. */
+const ENOUGH_BYTES = 4 * 2 ** 30;
+const MAX_TABLES = 5;
+/** The share of the fullest BE's free space that a proof may use. */
+const MAX_SHARE_OF_FREE_SPACE = 0.1;
+
+/**
+ * Chooses partitions of one database, one for each table, so that even a large cluster can prove a backup.
+ * @param seed a different seed chooses different partitions
+ * @param free the free bytes of the fullest BE
+ */
+export function chooseSample(all: readonly SamplePartition[], seed: string, free: number): SamplePartition[] {
+  const place = ({ database, table, partition }: SamplePartition): string =>
+    createHash('sha256')
+      .update(JSON.stringify([seed, database, table, partition]))
+      .digest('hex');
+  const order = all
+    .filter(({ bytes }) => bytes <= MAX_SHARE_OF_FREE_SPACE * free)
+    .map(one => ({ one, rank: `${one.unchanged ? 0 : 1}${place(one)}` }))
+    .sort((a, b) => (a.rank < b.rank ? -1 : 1))
+    .map(({ one }) => one);
+  const smallest = order.toSorted((a, b) => a.bytes - b.bytes)[0];
+  const first = order.find(({ bytes }) => bytes <= ENOUGH_BYTES) ?? smallest;
+  const chosen = first === undefined ? [] : [first];
+  let left = Math.min(ENOUGH_BYTES, MAX_SHARE_OF_FREE_SPACE * free) - (first?.bytes ?? 0);
+  for (const one of order) {
+    const isNew = one.database === first?.database && chosen.every(({ table }) => table !== one.table);
+    if (!isNew || one.bytes > left || chosen.length === MAX_TABLES) continue;
+    chosen.push(one);
+    left -= one.bytes;
+  }
+  return chosen;
+}
+
+interface Sizes {
+  /** Bytes of a partition, and of its whole table. */
+  partition: number;
+  readonly table: { bytes: number };
+}
+
+/**
+ * Returns the sizes in a snapshot by partition id. The live cluster's sizes may be much smaller, or not yet reported.
+ */
+async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<ReadonlyMap<string, Sizes>> {
+  const tables = new Map<string, Sizes['table']>();
+  const found = new Map<string, Sizes>();
+  for await (const page of bucket.snapshotObjects(snapshot)) {
+    for (const { name, size } of page) {
+      const [, tableId = '', id = ''] = /\/__tbl_(\d+)\/__part_(\d+)\//.exec(name) ?? [];
+      if (id === '') continue;
+      const table = tables.get(tableId) ?? { bytes: 0 };
+      const sizes = found.get(id) ?? { partition: 0, table };
+      table.bytes += size;
+      sizes.partition += size;
+      tables.set(tableId, table);
+      found.set(id, sizes);
+    }
+  }
+  return found;
+}
+
+/**
+ * Returns the partitions of a backup that have rows, and whose size in the bucket is known.
+ * @param counts by database
+ */
+export async function sampleCandidates(
+  { sql, bucket }: { readonly sql: ClusterSql; readonly bucket: BackupBucket },
+  { databases }: Pick<BackupManifest, 'databases'>,
+  counts: Readonly<Record<string, RowCounts>>,
+): Promise<SamplePartition[]> {
+  const found: SamplePartition[] = [];
+  for (const [database, { snapshot }] of Object.entries(databases)) {
+    const now = await readPartitions(sql, database);
+    const sizes = await sizesIn(bucket, snapshot);
+    for (const [table, partitions] of Object.entries(counts[database] ?? {})) {
+      for (const [name, counted] of Object.entries(partitions)) {
+        const [, rows, ids = ''] = counted;
+        const parts = ids.split(' ').map(id => sizes.get(id));
+        if (rows === 0 || !parts.every(part => part !== undefined)) continue;
+        // An unpartitioned table has one partition, named after the table. The whole table is restored then.
+        const partition = name === table ? null : name;
+        const bytes = parts.reduce((sum, part) => (partition === null ? part.table.bytes : sum + part.partition), 0);
+        found.push({
+          database,
+          table,
+          partition,
+          bytes,
+          unchanged: isCountCurrent(now.get(table)?.get(name), counted),
+        });
+      }
+    }
+  }
+  return found;
+}
+
+export interface PartitionRef {
+  readonly database: string;
+  readonly table: string;
+  /** null for the whole table. */
+  readonly partition: string | null;
+}
+
+/** Types whose values always print the same. Aggregated floats do not, because their sum depends on the order. */
+const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date|datetime|char|varchar)\b/i;
+
+/** Compares the values of two partitions by a checksum. @returns null if that cannot be done within the limit of a query */
+export async function haveSameValues(sql: ClusterSql, one: PartitionRef, other: PartitionRef): Promise<boolean | null> {
+  const columns = await columnsOf(sql, one);
+  const others = await columnsOf(sql, other);
+  // Somebody may have changed the table since the backup.
+  const both = [...columns].filter(([name, type]) => EXACT_TYPES.test(type) && others.get(name) === type);
+  if (both.length === 0) return null;
+  const names = both.map(([name]) => name);
+  const first = await checksum(sql, one, names);
+  const second = first === null ? null : await checksum(sql, other, names);
+  return second === null ? null : first === second;
+}
+
+const nameOf = ({ database, table }: PartitionRef): string => sqlName(database, table);
+
+async function columnsOf(sql: ClusterSql, place: PartitionRef): Promise<ReadonlyMap<string, string>> {
+  const rows = (await sql.ask(`DESC ${nameOf(place)}`)) ?? [];
+  return new Map(rows.map(({ Field: name = '', Type: type = '' }) => [name, type]));
+}
+
+/** The checksum ignores the order of rows. NULLs are replaced, because one would make its row's hash NULL. */
+async function checksum(sql: ClusterSql, place: PartitionRef, columns: readonly string[]): Promise<string | null> {
+  const values = columns.map(name => `IFNULL(CAST(${sqlName(name)} AS STRING), '~')`);
+  const partition = place.partition === null ? '' : ` PARTITION (${sqlName(place.partition)})`;
+  const rows = await sql.ask(
+    `SELECT COUNT(*) AS found, SUM(CAST(xx_hash3_64(${values.join(', ')}) AS LARGEINT)) AS hash FROM ${nameOf(place)}${partition}`,
+  );
+  const [row] = rows ?? [];
+  return row === undefined ? null : `${row['found']} ${row['hash']}`;
+}

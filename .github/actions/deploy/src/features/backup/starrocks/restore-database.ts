@@ -1,0 +1,154 @@
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { DeployError, makeProblem, type Problem } from '../../../base/error.ts';
+import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { SHOW_PROC_DBS, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
+import { SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sql-failure.ts';
+import { type Queryable, type RefusedChange, sendChanges } from '../definitions/send-changes.ts';
+import { type PartitionExpiry, readExpiry, suspendExpiryChanges } from '../definitions/table-settings.ts';
+import type { ClusterSql } from './cluster-sql.ts';
+import type { JobContext } from './copy-database.ts';
+import { readPartitions } from './partitions.ts';
+import { type RestoreFailure, waitForRestore } from './restore-job.ts';
+import type { ExistingTables, RestorePlan } from './restore-plan.ts';
+import { compareRows, countPartitionRows, type RowComparison, type RowCounts } from './row-counts.ts';
+import { JOB_LIMIT_SECONDS } from './snapshot-job.ts';
+
+export interface RestoreContext
+  extends Pick<JobContext, 'sql' | 'repository' | 'underLock' | 'doing' | 'signal' | 'pace'> {
+  /** Replicas of each tablet. */
+  readonly replicas: number;
+}
+
+export interface RestoredTables {
+  /** By the name of the restored table. */
+  readonly tables: ReadonlyMap<string, RowComparison>;
+  /** The kinds of expiry that were switched off, by the name of the restored table. */
+  readonly held: ReadonlyMap<string, PartitionExpiry>;
+  /** The kinds of expiry that StarRocks refused to switch off. */
+  readonly notHeld: readonly RefusedChange[];
+}
+
+/**
+ * Restores tables and compares them with the backup.
+ * @param counts the row counts that the backup recorded for this database
+ * @throws DeployError E_ROWS_LOST if a file is missing from the bucket, otherwise E_RESTORE
+ */
+export async function restoreDatabase(
+  plan: RestorePlan,
+  counts: RowCounts,
+  to: RestoreContext,
+): Promise<RestoredTables> {
+  const { sql, underLock } = to;
+  await underLock(async () => {
+    await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(plan.to)}`);
+    // Hours may have passed since planning, and RESTORE overwrites existing tables.
+    const there = (await readExistingTables(sql)).get(plan.to) ?? [];
+    const taken = plan.isWhole ? there : plan.tables.map(table => table.to).filter(name => there.includes(name));
+    if (taken[0] !== undefined) throw notRestoredError(plan, `somebody has made ${plan.to}.${taken[0]} meanwhile`);
+    await sql.query(restoreStatement(plan, to));
+  }).catch(error => {
+    throw error instanceof SqlFailure && error.fault === 'refused'
+      ? notRestoredError(plan, starrocksMessageClause(error.message))
+      : error;
+  });
+  return finishRestore(plan, counts, to);
+}
+
+/** Does the rest of `restoreDatabase` for a RESTORE that has begun, in this run or in an earlier one. */
+export async function finishRestore(plan: RestorePlan, counts: RowCounts, to: RestoreContext): Promise<RestoredTables> {
+  const { sql, doing } = to;
+  const failure = await waitForRestore({ database: plan.to, snapshot: plan.snapshot }, to);
+  if (failure !== null) throw restoreJobError(plan, failure);
+  const expiry = await suspendExpiry(sql, plan);
+  doing(`comparing ${plan.to} with the backup`);
+  const names = plan.tables.map(table => table.to);
+  const partitions = await readPartitions(sql, plan.to);
+  const rows = await countPartitionRows(sql, plan.to, names);
+  const tables = plan.tables.map(({ from, to: name }) => {
+    const now = { name, partitions: partitions.get(name), rows: rows[name] ?? {} };
+    return [name, compareRows({ name: from, before: counts[from] ?? {} }, now)] as const;
+  });
+  return { tables: new Map(tables), ...expiry };
+}
+
+/** Returns all tables and views of all databases. RESTORE would overwrite any of them. */
+export async function readExistingTables(sql: Queryable): Promise<ExistingTables> {
+  const found = new Map<string, readonly string[]>();
+  for (const { DbId: id = '', DbName: name = '' } of await sql.query(SHOW_PROC_DBS)) {
+    const rows = await sql.query(showTablesStatement(id));
+    found.set(
+      name,
+      rows.map(({ TableName: table = '' }) => table),
+    );
+  }
+  return found;
+}
+
+function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreContext): string {
+  const tables = plan.tables.map(({ from, to, partition }) =>
+    [
+      sqlName(from),
+      ...(partition === undefined ? [] : [`PARTITION (${sqlName(partition)})`]),
+      ...(from === to ? [] : [`AS ${sqlName(to)}`]),
+    ].join(' '),
+  );
+  const properties = {
+    backup_timestamp: plan.timestamp,
+    replication_num: String(replicas),
+    timeout: String(JOB_LIMIT_SECONDS),
+  };
+  return [
+    `RESTORE SNAPSHOT ${sqlName(plan.to, plan.snapshot)} FROM ${sqlName(repository)}`,
+    ...(plan.isWhole ? [] : [`ON (${tables.join(', ')})`]),
+    `PROPERTIES (${propertyList(properties)})`,
+  ].join(' ');
+}
+
+/** Without this, StarRocks would delete the partitions beyond the table's retention minutes after the restore. */
+async function suspendExpiry(sql: ClusterSql, plan: RestorePlan): Promise<Pick<RestoredTables, 'held' | 'notHeld'>> {
+  const held = new Map<string, PartitionExpiry>();
+  const notHeld: RefusedChange[] = [];
+  for (const { to: table } of plan.tables) {
+    const name = { database: plan.to, table };
+    const expiry = await readExpiry(sql, name);
+    const refused = await sendChanges(sql, suspendExpiryChanges(name, expiry));
+    if (refused.length === 0) held.set(table, expiry);
+    notHeld.push(...refused);
+  }
+  return { held, notHeld };
+}
+
+const restoreJobError = (plan: RestorePlan, { kind, why }: RestoreFailure): DeployError =>
+  kind === 'failed'
+    ? notRestoredError(plan, why)
+    : new DeployError({
+        code: 'E_ROWS_LOST',
+        step: `restore ${plan.from}`,
+        message: `${plan.from} did not come back, because the bucket lacks a file of it.`,
+        hint: 'Try an older backup with `--from`, and look for a lifecycle rule of the bucket.',
+        detail: [why],
+      });
+
+const notRestoredError = ({ from }: RestorePlan, why: string): DeployError =>
+  new DeployError({
+    code: 'E_RESTORE',
+    step: `restore ${from}`,
+    message: `${from} did not come back: ${why}.`,
+    hint: 'Fix that, and run the restore again.',
+  });
+
+/**
+ * Returns a problem for each restored table that lacks rows.
+ * @param nameOf returns the name of a table for the message
+ */
+export const lostRowProblems = (nameOf: (table: string) => string, { tables }: RestoredTables): Problem[] =>
+  [...tables].flatMap(([table, { lost }]) =>
+    lost.length === 0
+      ? []
+      : makeProblem({
+          code: 'E_ROWS_LOST',
+          step: 'restore',
+          message: `${nameOf(table)} is not whole: ${abbreviateList(lost, 3)}.`,
+          hint: 'Files are missing in the bucket. Try an older backup with `--from`, and look for a lifecycle rule of the bucket.',
+        }),
+  );

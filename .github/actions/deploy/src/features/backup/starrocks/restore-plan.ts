@@ -1,0 +1,165 @@
+import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
+import { DeployError } from '../../../base/error.ts';
+import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import type { BackupManifest, CopiedDatabase } from './manifest.ts';
+
+/** The names of all tables and views that the cluster has now, by database. */
+export type ExistingTables = ReadonlyMap<string, readonly string[]>;
+
+/** A table's name in the backup, and the name that it is restored under. */
+interface RestoredTable {
+  readonly from: string;
+  readonly to: string;
+  /** If absent, the whole table is restored. */
+  readonly partition?: string;
+}
+
+/** The plan for one RESTORE statement. It never overwrites a table. */
+export interface RestorePlan extends Pick<CopiedDatabase, 'snapshot' | 'timestamp' | 'as_of'> {
+  /** The database in the backup. */
+  readonly from: string;
+  /** The database that it is restored into. */
+  readonly to: string;
+  readonly tables: readonly RestoredTable[];
+  /** The whole database is restored, with its views and functions. */
+  readonly isWhole: boolean;
+}
+
+/** The part of a backup that the user asks to restore. */
+export type RestoreScope =
+  /** Includes users and all other cluster-wide definitions. `databases` is null for every database. */
+  | { readonly kind: 'all'; readonly databases: readonly string[] | null }
+  | { readonly kind: 'database'; readonly database: string }
+  | { readonly kind: 'table'; readonly database: string; readonly table: string };
+
+/** The argument that restores every database, with users, grants and views, onto an empty cluster. */
+export const RESTORE_ALL = 'all';
+
+/** The suffix of a table or database that is restored next to an existing one. */
+export const RESTORED_SUFFIX = '_restored';
+
+/**
+ * @param what `all`, a database, or a table as `sales.orders`; names may be in backquotes, as in SQL
+ * @param databases the value of `--databases`
+ * @throws DeployError E_INPUT if `databases` is given with anything but `all`
+ */
+export function parseRestoreScope(what: string, databases: readonly string[] | null = null): RestoreScope {
+  if (what === RESTORE_ALL) return { kind: 'all', databases };
+  if (databases !== null) {
+    const hint = `Leave out \`--databases\`, or write \`${RESTORE_ALL}\` in place of ${what}.`;
+    throw new DeployError({ code: 'E_INPUT', message: `Only \`${RESTORE_ALL}\` takes a choice of databases.`, hint });
+  }
+  // The name of a database has no dot.
+  const [first = '', ...rest] = what.split('.');
+  const database = unquoted(first);
+  return rest.length === 0
+    ? { kind: 'database', database }
+    : { kind: 'table', database, table: unquoted(rest.join('.')) };
+}
+
+const unquoted = (name: string): string => /^`(.+)`$/s.exec(name)?.[1]?.replaceAll('``', '`') ?? name;
+
+/** Returns `all`, `sales` or `sales.orders`. */
+export const restoreScopeName = (part: RestoreScope): string =>
+  part.kind === 'all' ? RESTORE_ALL : part.kind === 'database' ? part.database : `${part.database}.${part.table}`;
+
+export const scopeHasDatabase = (part: RestoreScope, name: string): boolean =>
+  part.kind === 'all' ? (part.databases?.includes(name) ?? true) : part.database === name;
+
+/**
+ * Returns the plans that restore a part of a backup under its original names.
+ * @param withoutData databases of which the backup has only definitions
+ * @throws DeployError E_RESTORE if the backup lacks the part
+ */
+export function plansUnderOriginalNames(
+  part: RestoreScope,
+  { name, databases }: BackupManifest,
+  withoutData: readonly string[] = [],
+): RestorePlan[] {
+  const copies = Object.entries(databases);
+  const known = [...new Set([...Object.keys(databases), ...withoutData])];
+  const tables = copies.flatMap(([database, copied]) => copied.tables.map(table => `${database}.${table}`));
+  const names = part.kind === 'table' ? tables : known;
+  const absent = (part.kind === 'all' ? (part.databases ?? []) : [restoreScopeName(part)]).find(
+    one => !names.includes(one),
+  );
+  if (absent !== undefined) {
+    const meant = nearestMatch(absent, [...known, ...tables]);
+    throw restoreError(
+      `The backup ${name} has no database and no table ${absent}.`,
+      meant === undefined
+        ? `It has the databases ${known.join(', ') || 'of an empty cluster'}. Write a table as DATABASE.TABLE.`
+        : `Did you mean ${meant}?`,
+    );
+  }
+  return copies
+    .filter(([database]) => scopeHasDatabase(part, database))
+    .map(([database, { snapshot, timestamp, as_of, tables: all }]) => ({
+      snapshot,
+      timestamp,
+      as_of,
+      from: database,
+      to: database,
+      isWhole: part.kind !== 'table',
+      tables: (part.kind === 'table' ? [part.table] : all).map(table => ({ from: table, to: table })),
+    }));
+}
+
+/** Returns the same plan with the names to use when the original names are taken. */
+export const withRestoredSuffix = (plan: RestorePlan): RestorePlan =>
+  plan.isWhole
+    ? { ...plan, to: `${plan.to}${RESTORED_SUFFIX}`, isWhole: false }
+    : { ...plan, tables: plan.tables.map(({ from }) => ({ from, to: `${from}${RESTORED_SUFFIX}` })) };
+
+export const restoresAsCopy = ({ from, to, tables }: RestorePlan): boolean =>
+  from !== to || tables.some(table => table.from !== table.to);
+
+/**
+ * Decides where data is restored: under its original name if that is free, otherwise as a copy with a suffix.
+ * @param plans from `plansUnderOriginalNames`, without those that an earlier run has restored
+ * @throws DeployError E_RESTORE if no name is free
+ */
+export function planRestore(part: RestoreScope, plans: readonly RestorePlan[], present: ExistingTables): RestorePlan[] {
+  const takenIn = ({ to, tables }: RestorePlan): string | undefined => {
+    const there = present.get(to) ?? [];
+    if (part.kind !== 'table') return there.length > 0 ? to : undefined;
+    return tables.filter(table => there.includes(table.to)).map(table => `${to}.${table.to}`)[0];
+  };
+  const taken = plans.flatMap(plan => takenIn(plan) ?? []);
+  if (taken.length === 0) return [...plans];
+  if (part.kind === 'all') {
+    throw restoreError(
+      `The cluster has tables in ${taken.join(', ')}, which \`${RESTORE_ALL}\` would write over. Nothing was restored.`,
+      'Choose the other databases with `--databases`. Or restore one database or table: it comes back beside what is there.',
+    );
+  }
+  const [also] = plans.flatMap(plan => takenIn(withRestoredSuffix(plan)) ?? []);
+  if (also === undefined) return plans.map(withRestoredSuffix);
+  throw restoreError(
+    `${also} is there already, perhaps from an earlier restore. Nothing was restored.`,
+    `Rename it, or delete it by yourself (DROP ${part.kind.toUpperCase()}).`,
+  );
+}
+
+/**
+ * Suggests RECOVER, because StarRocks keeps dropped objects for a day. It does not check the recycle bin: only recent
+ * releases show it, and 4.1 fails to once it holds a database.
+ * @returns null if the database or table exists
+ */
+export function recoverAdvice(part: RestoreScope, present: ExistingTables): string | null {
+  if (part.kind === 'all') return null;
+  const tables = present.get(part.database);
+  const isTable = part.kind === 'table' && tables !== undefined;
+  if (isTable ? tables.includes(part.table) : tables !== undefined) return null;
+  const names = isTable ? [part.database, part.table] : [part.database];
+  return `If ${names.join('.')} was dropped in the last day, StarRocks still has it, with its newest rows and its grants. First try this, which needs the name to be free: RECOVER ${isTable ? 'TABLE' : 'DATABASE'} ${sqlName(...names)};`;
+}
+
+const restoreError = (message: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_RESTORE', message, hint });
+
+/** Returns the table, as `sales.orders`, of which this plan restores a copy; null if it restores no copy of a table. */
+export const swappableTable = ({ from, tables }: RestorePlan): string | null => {
+  const [table] = tables;
+  return table === undefined || table.from === table.to ? null : `${from}.${table.from}`;
+};

@@ -1,0 +1,123 @@
+import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import type { ClusterSql } from './cluster-sql.ts';
+import { type Partition, type PartitionVersion, readPartitions, SHADOW_PARTITION } from './partitions.ts';
+
+/**
+ * A partition's version, its number of rows, and the ids that distinguish it from a later partition of the same name.
+ */
+export type PartitionCount = readonly [version: number, rows: number, ids?: string];
+
+/** By table and partition. */
+export type RowCounts = Readonly<Record<string, Readonly<Record<string, PartitionCount>>>>;
+
+const PARTITIONS_PER_QUERY = 50;
+/** The version of a partition that was never loaded into. */
+const EMPTY_VERSION = 1;
+/** After this many unanswered queries, the rest of the database is not counted. */
+const MAX_UNANSWERED_QUERIES = 3;
+
+/**
+ * Counts the rows of each partition, so that a restore can be verified: a restored partition keeps the version that it
+ * had in the backup. Omits partitions that are written to meanwhile, or whose count times out.
+ */
+export async function countPartitionRows(sql: ClusterSql, name: string, tables: readonly string[]): Promise<RowCounts> {
+  const before = await readPartitions(sql, name);
+  const counted: (readonly [string, RowCounts[string]])[] = [];
+  let silent = 0;
+  for (const table of tables) {
+    const rows = new Map<string, PartitionCount>();
+    const partitions = [...(before.get(table) ?? [])];
+    for (const [partition, { version, ids }] of partitions)
+      if (version === EMPTY_VERSION) rows.set(partition, [version, 0, ids]);
+    const written = partitions.filter(([, { version }]) => version > EMPTY_VERSION);
+    for (let at = 0; at < written.length && silent < MAX_UNANSWERED_QUERIES; at += PARTITIONS_PER_QUERY) {
+      const some = written.slice(at, at + PARTITIONS_PER_QUERY);
+      const names = some.map(([partition]) => partition);
+      const answer = await sql.ask(countRowsStatement(name, table, names));
+      if (answer === null) silent++;
+      for (const [index, row] of (answer ?? []).entries()) {
+        const [partition, { version, ids }] = some[Number(row['part'] ?? index)] ?? ['', { version: 0, ids: '' }];
+        rows.set(partition, [version, Number(row['found']), ids]);
+      }
+    }
+    counted.push([table, Object.fromEntries(rows)]);
+  }
+  return currentCounts(Object.fromEntries(counted), await readPartitions(sql, name));
+}
+
+/**
+ * The result numbers the partitions, because their names may contain any character.
+ * @param partitions a null entry counts the whole table
+ */
+export const countRowsStatement = (database: string, table: string, partitions: readonly (string | null)[]): string =>
+  partitions
+    .map(
+      (partition, at) =>
+        `SELECT ${at} AS part, COUNT(*) AS found FROM ${sqlName(database, table)}${partition === null ? '' : ` PARTITION (${sqlName(partition)})`}`,
+    )
+    .join(' UNION ALL ');
+
+/** Whether a partition has been neither written to nor replaced since it was counted. */
+export const isCountCurrent = (now: PartitionVersion | undefined, [version, , ids]: PartitionCount): boolean =>
+  now !== undefined && now.version === version && now.ids === ids;
+
+/** Returns the counts that are still valid for the partitions in `now`. */
+export const currentCounts = (
+  counted: RowCounts,
+  now: ReadonlyMap<string, ReadonlyMap<string, PartitionVersion>>,
+): RowCounts =>
+  Object.fromEntries(
+    Object.entries(counted).map(([table, rows]) => [
+      table,
+      Object.fromEntries(
+        Object.entries(rows).filter(([partition, before]) => isCountCurrent(now.get(table)?.get(partition), before)),
+      ),
+    ]),
+  );
+
+type Counts = RowCounts[string];
+
+export interface RowComparison {
+  /** The number of partitions with as many rows as in the backup. */
+  readonly equal: number;
+  /** The number of rows in these partitions. */
+  readonly rows: number;
+  /** Partitions that were written during the backup, or that could not be counted. */
+  readonly unknown: number;
+  /** One clause for each partition that lacks rows. */
+  readonly lost: readonly string[];
+}
+
+/**
+ * Compares a restored table with the backup. A partition for which the backup has no count is `unknown`.
+ * @param before the counts in the backup
+ * @param now the partitions of the restored table, and the counts that could be taken
+ */
+export function compareRows(
+  { name, before }: { readonly name: string; readonly before: Counts },
+  now: {
+    readonly name: string;
+    readonly partitions: ReadonlyMap<string, Pick<Partition, 'version'>> | undefined;
+    readonly rows: Counts;
+  },
+): RowComparison {
+  const { partitions } = now;
+  const counts = new Map(Object.entries(now.rows));
+  const lost: string[] = [];
+  const uncompared = new Set(partitions?.keys());
+  let equal = 0;
+  let sum = 0;
+  for (const [partition, [version, rows]] of Object.entries(before)) {
+    if (partition === SHADOW_PARTITION) continue;
+    // An unpartitioned table has one partition, named after the table.
+    const own = partition === name && partitions?.has(now.name) ? now.name : partition;
+    const there = partitions?.get(own);
+    const counted = counts.get(own);
+    uncompared.delete(own);
+    if (partitions !== undefined && there === undefined) lost.push(`partition ${partition} is missing`);
+    else if (there?.version !== version || counted === undefined) uncompared.add(own);
+    else if (counted[1] === rows) [equal, sum] = [equal + 1, sum + rows];
+    else lost.push(`partition ${partition} has ${counted[1]} of ${rows} rows`);
+  }
+  return { equal, rows: sum, unknown: uncompared.size, lost };
+}

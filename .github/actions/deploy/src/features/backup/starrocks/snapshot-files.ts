@@ -1,0 +1,243 @@
+import { createHash } from 'node:crypto';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { DeployError } from '../../../base/error.ts';
+import type { BackupBucket } from './backup-bucket.ts';
+import type { BackupManifest, FileList, FileLoss, StoredObject } from './manifest.ts';
+import type { RowCounts } from './row-counts.ts';
+import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts';
+
+/** A snapshot, and the backup whose folder holds its file list. */
+interface SnapshotLocation {
+  readonly bucket: BackupBucket;
+  readonly backup: string;
+  readonly snapshot: string;
+}
+
+/** About 4 MB of text. */
+const OBJECTS_PER_PART = 20_000;
+
+/** Returns the name of a part of the file list, relative to the backup's folder. */
+const partName = (snapshot: string, at: number): string => `files/${snapshot}.${String(at).padStart(5, '0')}.tsv.gz`;
+
+const sha256Of = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
+
+/**
+ * Yields the objects that a snapshot has in the bucket now.
+ * @param begin a prefix of their names
+ * @throws DeployError E_STORAGE, also if the listing is not sorted by name as in S3: a comparison would miss objects
+ */
+async function* objectsInBucket({ bucket, snapshot }: SnapshotLocation, begin = ''): AsyncGenerator<StoredObject[]> {
+  let last = '';
+  for await (const page of bucket.snapshotObjects(snapshot, begin)) {
+    for (const { name } of page) {
+      if (name < last) throw new DeployError(UNORDERED);
+      last = name;
+    }
+    // Some services list folders too.
+    yield page.filter(({ name }) => name !== '' && !name.endsWith('/'));
+  }
+}
+
+const UNORDERED = {
+  code: 'E_STORAGE',
+  message: 'The object storage does not list objects in the order of their names, so no backup can be checked there.',
+  hint: 'Use an ordinary bucket. Directory buckets of S3 Express list in any order.',
+} as const;
+
+/**
+ * Writes the file list of a snapshot: one line for each object, with name, size and ETag. Holds only one part of the
+ * list in memory.
+ * @param see is called for each object
+ */
+async function writeFileList(
+  listed: SnapshotLocation,
+  see: (object: StoredObject) => void,
+): Promise<Pick<FileList, 'objects' | 'bytes' | 'parts'>> {
+  const { bucket, backup, snapshot } = listed;
+  const parts: FileList['parts'][number][] = [];
+  let held: StoredObject[] = [];
+  let [objects, bytes] = [0, 0];
+  const flush = async () => {
+    const last = held.at(-1)?.name;
+    if (last === undefined) return;
+    const packed = gzipSync(held.map(({ name, size, etag }) => `${name}\t${size}\t${etag}\n`).join(''), { level: 1 });
+    await bucket.write(`${backup}/${partName(snapshot, parts.length)}`, packed);
+    // Copy the name: a substring would keep the whole response in memory.
+    parts.push({ last: Buffer.from(last).toString(), sha256: sha256Of(packed) });
+    held = [];
+  };
+  for await (const page of objectsInBucket(listed)) {
+    for (const object of page) {
+      see(object);
+      bytes += object.size;
+    }
+    objects += page.length;
+    held.push(...page);
+    if (held.length >= OBJECTS_PER_PART) await flush();
+  }
+  await flush();
+  return { objects, bytes, parts };
+}
+
+/**
+ * Yields the objects of a file list, part by part. For a missing or changed part, yields the part's name instead.
+ * @param begin a prefix of their names
+ */
+async function* objectsInFileList(
+  { bucket, backup, snapshot }: SnapshotLocation,
+  { parts }: FileList,
+  begin: string,
+): AsyncGenerator<StoredObject[] | string> {
+  for (const [at, { last, sha256 }] of parts.entries()) {
+    if (last < begin) continue;
+    const packed = await bucket.findBytes(`${backup}/${partName(snapshot, at)}`);
+    if (packed === null || sha256Of(packed) !== sha256) yield partName(snapshot, at);
+    else yield objectsIn(gunzipSync(packed).toString('utf8')).filter(({ name }) => name.startsWith(begin));
+    if (!last.startsWith(begin)) return;
+  }
+}
+
+const objectsIn = (text: string): StoredObject[] =>
+  text
+    .trimEnd()
+    .split('\n')
+    .map(line => {
+      const [name = '', size, etag = ''] = line.split('\t');
+      return { name, size: Number(size), etag };
+    });
+
+/**
+ * Lists the objects of a snapshot, and writes the list into its backup's folder. The list cannot reveal files that were
+ * lost earlier, so it is also compared with the tablets that StarRocks copied and with their row counts.
+ */
+export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowCounts): Promise<FileList> {
+  /** By tablet id: whether the tablet has a data file. */
+  const tablets = new Map<number, boolean>();
+  let hasMeta = false;
+  const list = await writeFileList(listed, ({ name }) => {
+    hasMeta ||= name.startsWith('__meta.');
+    const id = Number(/\/__(\d+)\/[^/]+$/.exec(name)?.[1]);
+    if (tablets.get(id) !== true) tablets.set(id, name.includes('.dat.'));
+  });
+  const info = await readSnapshotInfo(listed.bucket, listed.snapshot);
+  const gaps = new LossCounter();
+  if (info === null) gaps.add({ table: null, count: 1, first: '__info is missing or cannot be read' });
+  if (!hasMeta) gaps.add({ table: null, count: 1, first: '__meta is missing' });
+  const versions = info && snapshotPartitionVersions(info);
+  const folders: [string, string][] = [];
+  for (const [table, { id, partitions }] of Object.entries(info?.backup_objects ?? {})) {
+    folders.push([table, `__ss_content/__db_${info?.id}/__tbl_${id}/`]);
+    for (const [name, partition] of Object.entries(partitions)) {
+      const parts = [partition, ...Object.values(partition.subPartitions ?? {})];
+      const ids = parts.flatMap(one => Object.values(one.indexes)).flatMap(one => Object.keys(one.tablets).map(Number));
+      const lost = ids.filter(tablet => !tablets.has(tablet));
+      const [version, rows = 0] = counts[table]?.[name] ?? [];
+      if (lost.length > 0) gaps.add({ table, count: lost.length, first: `the tablet ${lost[0]} is missing` });
+      else if (
+        rows > 0 &&
+        version === versions?.get(table)?.get(name)?.version &&
+        !ids.some(tablet => tablets.get(tablet))
+      )
+        gaps.add({ table, count: 1, first: `the data files of the partition ${name} are missing` });
+    }
+  }
+  return { ...list, folders: Object.fromEntries(folders), gaps: gaps.all };
+}
+
+/** Counts lost files by table, and keeps only the description of each table's first loss. */
+class LossCounter {
+  readonly #byTable = new Map<string | null, FileLoss>();
+
+  add({ table, count, first }: FileLoss): void {
+    const before = this.#byTable.get(table);
+    this.#byTable.set(table, { table, count: count + (before?.count ?? 0), first: before?.first ?? first });
+  }
+
+  get all(): FileLoss[] {
+    return [...this.#byTable.values()];
+  }
+}
+
+/** Compares objects as they were listed with those that the bucket has now. */
+class Comparison {
+  readonly #lost = new LossCounter();
+  readonly #rewritten = new LossCounter();
+  #keepsDigests = false;
+  readonly #tableOf: (name: string) => string | null;
+
+  constructor(tableOf: (name: string) => string | null) {
+    this.#tableOf = tableOf;
+  }
+
+  see({ name, size, etag }: StoredObject, now: StoredObject | undefined): void {
+    const add = (to: LossCounter, what: string) =>
+      to.add({ table: this.#tableOf(name), count: 1, first: `${name.replace(/.*\/|\.[\da-f]{32}$/g, '')} ${what}` });
+    if (now === undefined) add(this.#lost, 'is missing');
+    else if (now.size !== size) add(this.#lost, `has ${now.size} of ${size} bytes`);
+    else if (now.etag === etag) this.#keepsDigests = true;
+    // The ETag of a multipart copy is not the MD5 of its content. StarRocks ends each name with that MD5.
+    else if (!now.etag.includes('-') && !name.endsWith(`.${now.etag}`)) add(this.#rewritten, 'has changed');
+  }
+
+  /** If no ETag matches, the backup was copied into an encrypting bucket, and its ETags are ignored. */
+  get losses(): FileLoss[] {
+    const all = new LossCounter();
+    for (const loss of [...this.#lost.all, ...(this.#keepsDigests ? this.#rewritten.all : [])]) all.add(loss);
+    return all.all;
+  }
+}
+
+export interface SnapshotCheck {
+  readonly losses: readonly FileLoss[];
+  /** The parts of the file list that cannot be read. Their objects were not checked. */
+  readonly unread: readonly string[];
+}
+
+/**
+ * Compares a snapshot with its file list. Reads no data, and holds only one part of the list and two pages of the
+ * bucket's listing in memory.
+ * @param tables check only the files that a restore of these tables needs; null for all
+ */
+export async function checkSnapshotFiles(
+  listed: SnapshotLocation,
+  files: FileList,
+  tables: readonly string[] | null,
+): Promise<SnapshotCheck> {
+  const { folders, gaps } = files;
+  const tablesByFolder = new Map(Object.entries(folders).map(([table, folder]) => [folder, table]));
+  const comparison = new Comparison(name => tablesByFolder.get(tableFolderOf(name)) ?? null);
+  const wanted = Object.entries(folders).filter(([table]) => tables?.includes(table));
+  const isAll = wanted.length !== tables?.length;
+  const unread: string[] = [];
+  for (const begin of isAll ? [''] : ['__info', '__meta', ...wanted.map(([, folder]) => folder)]) {
+    const present = objectsInBucket(listed, begin);
+    let page: StoredObject[] | null = [];
+    let at = 0;
+    for await (const part of objectsInFileList(listed, files, begin)) {
+      if (typeof part === 'string') unread.push(part);
+      for (const object of typeof part === 'string' ? [] : part) {
+        // Both are in the order of their names.
+        while (page !== null && (page[at]?.name ?? '') < object.name)
+          if (++at >= page.length) [page, at] = [(await present.next()).value ?? null, 0];
+        comparison.see(object, page?.[at]?.name === object.name ? page[at] : undefined);
+      }
+    }
+  }
+  const isNeeded = ({ table }: FileLoss): boolean => isAll || table === null || tables.includes(table);
+  return { losses: [...gaps.filter(isNeeded), ...comparison.losses], unread: [...new Set(unread)] };
+}
+
+/** Returns the table's folder in an object's name, such as `__ss_content/__db_10088/__tbl_10623/`. */
+const tableFolderOf = (name: string): string => /^.*?\/__tbl_\d+\//.exec(name)?.[0] ?? '';
+
+/** Compares the folder of a backup with its manifest. @returns a clause for each object that is not as it was written */
+export async function checkBackupFolder(
+  bucket: BackupBucket,
+  { name, objects = [] }: BackupManifest,
+): Promise<string[]> {
+  const present = new Map((await bucket.objects(`${name}/`)).map(one => [one.name, one]));
+  const comparison = new Comparison(object => object);
+  for (const object of objects) comparison.see(object, present.get(object.name));
+  const { fault } = await bucket.manifestOf(name);
+  return [...(fault === null ? [] : [fault]), ...comparison.losses.map(({ first }) => first)];
+}

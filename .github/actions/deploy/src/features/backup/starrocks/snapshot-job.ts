@@ -1,0 +1,228 @@
+import { DeployError } from '../../../base/error.ts';
+import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
+import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+import { SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sql-failure.ts';
+import type { ClusterSql } from './cluster-sql.ts';
+import type { MissingData } from './manifest.ts';
+import type { RowCounts } from './row-counts.ts';
+
+export interface Database {
+  readonly name: string;
+  /** The id in SHOW PROC '/dbs'. */
+  readonly id: string;
+}
+
+/** The timeout of backup and restore jobs. StarRocks' default of one day is too short for a large database. */
+export const JOB_LIMIT_SECONDS = 3 * 86_400;
+
+/** Snapshots that hold only chosen tables of a database end with this. */
+const PARTIAL_SUFFIX = '_part';
+
+/** Names a snapshot after its database and the moment. StarRocks takes a name only once, also if the job fails. */
+export const snapshotName = (database: string, now: Date, isPart: boolean): string =>
+  `${database.replaceAll(/\W/g, '_').slice(0, 40)}_${now.toISOString().replaceAll(/[-:.]/g, '')}${isPart ? PARTIAL_SUFFIX : ''}`;
+
+/** Returns when a snapshot with this name was begun; null if this program did not name it. */
+export function snapshotStartTime(snapshot: string): Date | null {
+  const time = /_(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z(?:_part)?$/.exec(snapshot);
+  if (time === null) return null;
+  const [, year, month, day, hour, minute, second, ms] = time;
+  return new Date(`${year}-${month}-${day}T${hour}:${minute}:${second}.${ms}Z`);
+}
+
+export type JobProgress =
+  /** `error` is the error of a task that StarRocks is retrying. */
+  | { readonly kind: 'running'; readonly doing: string; readonly error: string | null }
+  | { readonly kind: 'finished' }
+  /** `cancelled`: StarRocks gave up, and a retry may succeed. `hangs`: the job would keep failing until its timeout. */
+  | { readonly kind: 'cancelled' | 'hangs'; readonly why: string };
+
+const DOING: Readonly<Record<string, string>> = {
+  PENDING: 'waiting for StarRocks to begin',
+  SNAPSHOTING: 'taking the snapshot',
+  UPLOAD_SNAPSHOT: 'taking the snapshot',
+  UPLOADING: 'uploading',
+};
+
+/**
+ * @param job the job's row of SHOW BACKUP or SHOW RESTORE
+ * @param isStill the row has been unchanged for so long that any sign of an error counts as a hang
+ */
+export function jobProgress(job: SqlRow, isStill: boolean): JobProgress {
+  const { State: state = '', Status: status = '' } = job;
+  if (state === 'FINISHED') return { kind: 'finished' };
+  if (state === 'CANCELLED') return { kind: 'cancelled', why: statusMessage(status) };
+  const [error = null] = taskErrors(job);
+  if (isStill && error !== null) return { kind: 'hangs', why: error };
+  // In this state StarRocks hides every error, and tries again until the job's time is over.
+  if (isStill && state === 'UPLOAD_INFO') {
+    return {
+      kind: 'hangs',
+      why: 'the leader cannot finish it: it has changed, or the keys may not delete in the bucket',
+    };
+  }
+  return { kind: 'running', doing: DOING[state] ?? 'finishing', error };
+}
+
+/** Returns the ids of the tasks that a job waits for. Its row has `11371=11312, 11372=11312`. */
+export const unfinishedTasks = ({ UnfinishedTasks: tasks = '' }: SqlRow): string[] => tasks.match(/\d+(?==)/g) ?? [];
+
+/**
+ * Returns the errors of the tasks that a job waits for. Its row has `[11371: text], [11372: text]`, and keeps the error of a
+ * task that has succeeded since.
+ */
+export function taskErrors(job: SqlRow): string[] {
+  const unfinished = new Set(unfinishedTasks(job));
+  const errors = (job['TaskErrMsg'] ?? '').matchAll(/\[(\d+): (.*?)\.?\s*\](?=, \[\d+: |$)/gs);
+  return [...errors].flatMap(([, task = '', text = '']) => (unfinished.has(task) ? [text] : []));
+}
+
+/** Extracts the message from a status such as `[NOT_FOUND, msg: table orders does not exist]`. */
+const statusMessage = (status: string): string => /msg: (.+?)\.?\]$/s.exec(status)?.[1] ?? status;
+
+/** Returns the columns of a row that change while a job makes progress. */
+export const progressFingerprint = ({ State: state, UnfinishedTasks: tasks, Progress: progress }: SqlRow): string =>
+  [state, tasks, progress].join('|');
+
+/** @param tables null for the whole database */
+export function backupStatement(
+  { database, snapshot, repository }: Readonly<Record<'database' | 'snapshot' | 'repository', string>>,
+  tables: readonly string[] | null,
+): string {
+  const only = tables === null ? '' : ` ON (${tables.map(name => sqlName(name)).join(', ')})`;
+  const properties = propertyList({ timeout: String(JOB_LIMIT_SECONDS) });
+  return `BACKUP SNAPSHOT ${sqlName(database, snapshot)} TO ${sqlName(repository)}${only} PROPERTIES (${properties})`;
+}
+
+/** Returns the tables that a refusal names. */
+export const tablesNamedIn = (refusal: string, tables: readonly string[]): string[] => {
+  const words = new Set(refusal.split(/[^\p{L}\p{N}_$-]+/u));
+  return tables.filter(name => words.has(name));
+};
+
+interface Repository {
+  readonly sql: ClusterSql;
+  readonly repository: string;
+}
+
+/** A snapshot that StarRocks works on, or has finished. */
+export interface StartedSnapshot {
+  readonly snapshot: string;
+  /** The id of the database. */
+  readonly id: string;
+  /** The tables that the database had when the snapshot began. */
+  readonly tables: readonly string[];
+  readonly missing: readonly MissingData[];
+  /** The row counts right after the snapshot was taken; absent until then. */
+  readonly rows?: RowCounts;
+}
+
+/** Returns the last backup job of a database; undefined if StarRocks remembers none, or the database is gone. */
+export async function lastBackupJob(sql: ClusterSql, { name }: Pick<Database, 'name'>): Promise<SqlRow | undefined> {
+  try {
+    return (await sql.query(`SHOW BACKUP FROM ${sqlName(name)}`))[0];
+  } catch (error) {
+    if (error instanceof SqlFailure && /unknown database/i.test(error.message)) return undefined;
+    throw error;
+  }
+}
+
+/** Returns the tables that hold data, without materialized views: those rebuild their own data. */
+export const readDataTableNames = async (sql: ClusterSql, { name, id }: Database): Promise<string[]> =>
+  parseDataTables(name, id, await sql.query(showTablesStatement(id)))
+    .filter(({ materialized }) => !materialized)
+    .map(({ table }) => table);
+
+/** Tables that a snapshot must not hold. */
+export interface ExcludedTables {
+  readonly tables: readonly string[];
+  readonly why: string;
+}
+
+/**
+ * Makes StarRocks begin a snapshot of the database. Leaves out tables that StarRocks cannot back up.
+ * @param without if given, the snapshot holds only the other tables, and no view
+ * @throws DeployError E_BACKUP if no table is left
+ */
+export async function beginSnapshot(
+  database: Database,
+  to: Repository,
+  without: ExcludedTables | null,
+): Promise<StartedSnapshot> {
+  const all = await readDataTableNames(to.sql, database);
+  // If table names differ only in case, StarRocks backs up just one of them unless the statement lists them all.
+  const hasTwins = new Set(all.map(name => name.toLowerCase())).size < all.length;
+  const missing: MissingData[] = [];
+  let tables = all;
+  // One table that StarRocks cannot back up makes it refuse the whole database.
+  for (let bad = without; ; ) {
+    if (bad !== null) {
+      const { tables: names, why } = bad;
+      missing.push(...names.map(table => ({ what: `${database.name}.${table}`, why })));
+      tables = tables.filter(table => !names.includes(table));
+      if (tables.length === 0) throw notCopiedError(database, why);
+    }
+    const isWhole = bad === null && !hasTwins;
+    const answer = await submitBackup(database, isWhole ? null : tables, to);
+    if (!(answer instanceof SqlFailure)) return { snapshot: answer, id: database.id, tables, missing };
+    bad = {
+      tables: await findRefusedTables(database.name, tables, answer.message, to.sql),
+      why: starrocksMessageClause(answer.message),
+    };
+    // If no table is to blame, a view or external table may be. They hold no data, so try once without them.
+    if (bad.tables.length === 0 && !isWhole) throw notCopiedError(database, bad.why);
+  }
+}
+
+/** @returns the snapshot's name, or why StarRocks refuses it */
+async function submitBackup(
+  database: Database,
+  tables: readonly string[] | null,
+  { sql, repository }: Repository,
+): Promise<string | SqlFailure> {
+  const snapshot = snapshotName(database.name, new Date(), tables !== null);
+  try {
+    await sql.query(backupStatement({ database: database.name, snapshot, repository }, tables));
+    return snapshot;
+  } catch (error) {
+    if (!(error instanceof SqlFailure)) throw error;
+    // The statement may have arrived twice, because the first answer got lost.
+    if ((await lastBackupJob(sql, database))?.['SnapshotName'] === snapshot) return snapshot;
+    if (error.fault === 'no-privilege') throw error;
+    return error;
+  }
+}
+
+async function findRefusedTables(
+  name: string,
+  tables: readonly string[],
+  why: string,
+  sql: ClusterSql,
+): Promise<string[]> {
+  // This refusal names no table.
+  if (!/temp(orary)? partition/i.test(why)) return tablesNamedIn(why, tables);
+  const found: string[] = [];
+  for (const table of tables) {
+    if ((await sql.query(`SHOW TEMPORARY PARTITIONS FROM ${sqlName(name, table)}`)).length > 0) found.push(table);
+  }
+  return found;
+}
+
+/** Returns the error for a database that cannot be copied. Other databases are not affected. */
+export const notCopiedError = ({ name }: Pick<Database, 'name'>, why: string, hint = notCopiedHint(why)): DeployError =>
+  new DeployError({
+    code: 'E_BACKUP',
+    step: `back up ${name}`,
+    message: `The database ${name} is not in the backup: ${why}.`,
+    hint,
+  });
+
+/** The reason for omitting a table that has a non-ASCII character in its name, or in that of a partition or rollup. */
+export const NO_UTF_8_REASON = 'the leader does not run with UTF-8, and would spoil its names';
+
+/** Returns the hint for a table or database that a backup lacks for this reason. */
+export const notCopiedHint = (why: string): string =>
+  why === NO_UTF_8_REASON
+    ? 'FEs take over UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.'
+    : 'Fix that, and run the backup again.';

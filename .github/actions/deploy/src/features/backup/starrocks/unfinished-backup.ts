@@ -1,0 +1,111 @@
+import { randomUUID } from 'node:crypto';
+import { DeployError } from '../../../base/error.ts';
+import type { BackupBucket } from './backup-bucket.ts';
+import { backupStartTime, type DatabaseChoice, isBackupName } from './manifest.ts';
+import { JOB_LIMIT_SECONDS, type StartedSnapshot } from './snapshot-job.ts';
+
+/** The record of a backup that has no manifest yet, from which the next run completes it. */
+export interface UnfinishedBackup {
+  readonly name: string;
+  readonly cluster_id: string;
+  readonly chosen?: DatabaseChoice;
+  /** By database. */
+  readonly snapshots: Readonly<Record<string, StartedSnapshot>>;
+}
+
+interface StoredRecord extends UnfinishedBackup {
+  readonly format: 1;
+  /** The id of the run that owns the backup. */
+  readonly run: string;
+}
+
+const FOLDER = 'unfinished/';
+const objectOf = (name: string): string => `${FOLDER}${name}.json`;
+
+/** Whether the backup is too old to resume: StarRocks' job has timed out, and one more day has passed. */
+export const isTooOldToResume = (one: Pick<UnfinishedBackup, 'name'>, now: Date): boolean =>
+  now.getTime() - backupStartTime(one).getTime() > 1000 * (JOB_LIMIT_SECONDS + 86_400);
+
+async function readRecord(bucket: BackupBucket, name: string): Promise<StoredRecord | null> {
+  const text = await bucket.find(objectOf(name));
+  try {
+    const found = JSON.parse(text ?? 'null');
+    return found?.format === 1 && found.name === name && found.snapshots instanceof Object ? found : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns the unfinished backups of all clusters with this name, the newest first. */
+export async function unfinishedBackups(bucket: BackupBucket): Promise<UnfinishedBackup[]> {
+  const names = (await bucket.names(FOLDER)).map(object => object.slice(FOLDER.length, -'.json'.length));
+  const found: (UnfinishedBackup | null)[] = [];
+  for (const name of names.filter(isBackupName).toReversed()) found.push(await readRecord(bucket, name));
+  return found.filter(one => one !== null);
+}
+
+/** Returns the folders and snapshots of the backups that a run may still resume. */
+export async function resumableFiles(
+  bucket: BackupBucket,
+  now: Date,
+): Promise<{ readonly names: ReadonlySet<string>; readonly snapshots: ReadonlySet<string> }> {
+  const all = (await unfinishedBackups(bucket)).filter(one => !isTooOldToResume(one, now));
+  const snapshots = all.flatMap(one => Object.values(one.snapshots).map(({ snapshot }) => snapshot));
+  return { names: new Set(all.map(({ name }) => name)), snapshots: new Set(snapshots) };
+}
+
+/** After this, no run resumes the backup. */
+export const deleteProgressRecord = (bucket: BackupBucket, { name }: Pick<UnfinishedBackup, 'name'>): Promise<void> =>
+  bucket.remove(objectOf(name));
+
+/** Records the progress of this run's backup in the bucket. The last run to take over a backup completes it. */
+export class BackupProgressRecord {
+  readonly #bucket: BackupBucket;
+  #written: StoredRecord;
+
+  private constructor(bucket: BackupBucket, backup: UnfinishedBackup) {
+    this.#bucket = bucket;
+    this.#written = { ...backup, format: 1, run: randomUUID() };
+  }
+
+  static async take(bucket: BackupBucket, backup: UnfinishedBackup): Promise<BackupProgressRecord> {
+    const note = new BackupProgressRecord(bucket, backup);
+    await note.#write();
+    return note;
+  }
+
+  get name(): string {
+    return this.#written.name;
+  }
+
+  get snapshots(): ReadonlyMap<string, StartedSnapshot> {
+    return new Map(Object.entries(this.#written.snapshots));
+  }
+
+  /** @throws DeployError as `checkOwner` does */
+  async save(snapshots: ReadonlyMap<string, StartedSnapshot>): Promise<void> {
+    const before = this.snapshots;
+    if (before.size === snapshots.size && [...snapshots].every(([name, begun]) => before.get(name) === begun)) return;
+    await this.checkOwner();
+    this.#written = { ...this.#written, snapshots: Object.fromEntries(snapshots) };
+    await this.#write();
+  }
+
+  /**
+   * Keeps two runs from overwriting each other's files.
+   * @throws DeployError E_LOCKED if another run has taken over
+   */
+  async checkOwner(): Promise<void> {
+    if ((await readRecord(this.#bucket, this.name))?.run === this.#written.run) return;
+    throw new DeployError({
+      code: 'E_LOCKED',
+      step: 'backup',
+      message: `Another run has taken over the backup ${this.name}.`,
+      hint: 'That run completes it. `npm run backup -- --list` shows it then.',
+    });
+  }
+
+  #write(): Promise<void> {
+    return this.#bucket.write(objectOf(this.name), JSON.stringify(this.#written));
+  }
+}

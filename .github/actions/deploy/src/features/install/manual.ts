@@ -1,0 +1,115 @@
+/** The manual, which has the same paths in the repository of a cluster as in this project. */
+import action from '../../../docs/action.md';
+import backup from '../../../docs/backup.md';
+import beRestarts from '../../../docs/be-restarts.md';
+import clients from '../../../docs/clients.md';
+import clusterYaml from '../../../docs/cluster-yaml.md';
+import codes from '../../../docs/codes.md';
+import codesClusterYaml from '../../../docs/codes-cluster-yaml.md';
+import codesConnections from '../../../docs/codes-connections.md';
+import codesDiagnoses from '../../../docs/codes-diagnoses.md';
+import codesMachines from '../../../docs/codes-machines.md';
+import codesPlan from '../../../docs/codes-plan.md';
+import codesRepository from '../../../docs/codes-repository.md';
+import codesRuns from '../../../docs/codes-runs.md';
+import codesWarnings from '../../../docs/codes-warnings.md';
+import commands from '../../../docs/commands.md';
+import containers from '../../../docs/containers.md';
+import deploy from '../../../docs/deploy.md';
+import disks from '../../../docs/disks.md';
+import figures from '../../../docs/figures.md';
+import github from '../../../docs/github.md';
+import importPage from '../../../docs/import.md';
+import keys from '../../../docs/keys.md';
+import keysContainers from '../../../docs/keys-containers.md';
+import keysFeatures from '../../../docs/keys-features.md';
+import keysHosts from '../../../docs/keys-hosts.md';
+import keysNodes from '../../../docs/keys-nodes.md';
+import machines from '../../../docs/machines.md';
+import monitoring from '../../../docs/monitoring.md';
+import objectStorage from '../../../docs/object-storage.md';
+import passwords from '../../../docs/passwords.md';
+import prepareMachines from '../../../docs/prepare-machines.md';
+import refusals from '../../../docs/refusals.md';
+import repair from '../../../docs/repair.md';
+import restarts from '../../../docs/restarts.md';
+import restore from '../../../docs/restore.md';
+import settings from '../../../docs/settings.md';
+import severalClusters from '../../../docs/several-clusters.md';
+import troubleshooting from '../../../docs/troubleshooting.md';
+import update from '../../../docs/update.md';
+import upgrade from '../../../docs/upgrade.md';
+import values from '../../../docs/values.md';
+import index from '../../../README.md';
+import type { ProgramRelease } from './release.ts';
+
+export const MANUAL_INDEX = '.github/actions/deploy/README.md';
+export const MANUAL_FOLDER = '.github/actions/deploy/docs';
+
+const PAGES: Readonly<Record<string, string>> = {
+  'action.md': action,
+  'backup.md': backup,
+  'be-restarts.md': beRestarts,
+  'clients.md': clients,
+  'cluster-yaml.md': clusterYaml,
+  'codes-cluster-yaml.md': codesClusterYaml,
+  'codes-connections.md': codesConnections,
+  'codes-diagnoses.md': codesDiagnoses,
+  'codes-machines.md': codesMachines,
+  'codes-plan.md': codesPlan,
+  'codes-repository.md': codesRepository,
+  'codes-runs.md': codesRuns,
+  'codes-warnings.md': codesWarnings,
+  'codes.md': codes,
+  'commands.md': commands,
+  'containers.md': containers,
+  'deploy.md': deploy,
+  'disks.md': disks,
+  'figures.md': figures,
+  'github.md': github,
+  'import.md': importPage,
+  'keys-containers.md': keysContainers,
+  'keys-features.md': keysFeatures,
+  'keys-hosts.md': keysHosts,
+  'keys-nodes.md': keysNodes,
+  'keys.md': keys,
+  'machines.md': machines,
+  'monitoring.md': monitoring,
+  'object-storage.md': objectStorage,
+  'passwords.md': passwords,
+  'prepare-machines.md': prepareMachines,
+  'refusals.md': refusals,
+  'repair.md': repair,
+  'restarts.md': restarts,
+  'restore.md': restore,
+  'settings.md': settings,
+  'several-clusters.md': severalClusters,
+  'troubleshooting.md': troubleshooting,
+  'update.md': update,
+  'upgrade.md': upgrade,
+  'values.md': values,
+};
+
+/** Path in the repository → text. */
+export const MANUAL_PAGES: Readonly<Record<string, string>> = Object.fromEntries([
+  [MANUAL_INDEX, index],
+  ...Object.entries(PAGES).map(([name, text]) => [`${MANUAL_FOLDER}/${name}`, text]),
+]);
+
+/** Releases 0.2.0 and 0.3.0 had these pages beside the index. */
+const MOVED = ['cluster-yaml.md', 'github.md'];
+
+/**
+ * Adds a pointer at the old path of each moved page that the repository's README links to. That README belongs to its
+ * owner, so no update corrects its links.
+ */
+export function withMovedPages(release: ProgramRelease, readme: string): ProgramRelease {
+  const pointers = MOVED.map(
+    name =>
+      [
+        `.github/actions/deploy/${name}`,
+        `This page is now [docs/${name}](docs/${name}). The [manual](README.md) lists all pages.\n`,
+      ] as const,
+  ).filter(([path]) => readme.includes(path));
+  return { ...release, action: { ...release.action, ...Object.fromEntries(pointers) } };
+}

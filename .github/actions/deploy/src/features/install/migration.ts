@@ -1,0 +1,241 @@
+/** The changes that `migrate` makes to the files of a repository that was made from the template. */
+
+import { dirname, join } from 'node:path/posix';
+import { isDeepStrictEqual } from 'node:util';
+import { NPM_SCRIPTS } from './owner-files.ts';
+import { PROGRAM_PATH } from './program-files.ts';
+import type { TextsByPath } from './release.ts';
+import type { PackageJson, TemplateFiles } from './template.ts';
+
+export interface Migration {
+  /** The template's own files. */
+  readonly remove: readonly string[];
+  readonly write: TextsByPath;
+  /** Files that the owner changed and that a file of the program replaces. They are kept as `.orig`. */
+  readonly aside: readonly string[];
+  /** Workflows that the owner changed, with the text of this release. */
+  readonly workflows: TextsByPath;
+  /** Other files that the owner added or changed in the template's folders. */
+  readonly stay: readonly string[];
+  /** Files and packages that `migrate` removes although the owner's workflows or scripts use them. */
+  readonly lost: readonly { readonly by: string; readonly what: string }[];
+}
+
+export interface MigrationInput {
+  /** All files that git knows. */
+  readonly there: TextsByPath;
+  readonly template: TemplateFiles;
+  /** Files for the owner: README.md, settings of editors, workflows. */
+  readonly wanted: TextsByPath;
+  /** Files of the program, which each release replaces. */
+  readonly action: TextsByPath;
+  /** Files of `wanted` that the owner has deleted. */
+  readonly deleted: ReadonlySet<string>;
+}
+
+/** Plans a migration in which everything stays that a person has written or changed. */
+export function planMigration({ there, template, wanted, action, deleted }: MigrationInput): Migration {
+  const manifest = parseJsonFile(there, 'package.json');
+  const scripts = ownerScripts(manifest, template.manifests, NPM_SCRIPTS);
+  const workflows = [...there].filter(([path, text]) => isWorkflow(path) && !template.isUnchanged(path, text));
+  const commands = [...Object.values(scripts), ...workflows.flatMap(([, text]) => startedByNpx(text))];
+  const uses = findCodeDependencies(there, path => !template.hasPath(path), commands);
+  const next = migratedManifest({
+    there: manifest,
+    released: template.manifests,
+    commands: NPM_SCRIPTS,
+    uses: uses.package,
+    hasCode: uses.hasCode,
+  });
+
+  const write = new Map<string, string>();
+  if (next !== null) write.set('package.json', `${JSON.stringify(next, null, 2)}\n`);
+  const changedWorkflows = new Map<string, string>();
+  for (const [path, text] of wanted) {
+    const old = there.get(path);
+    if (old === text || path === 'package.json') continue;
+    if (old === undefined) {
+      if (!deleted.has(path)) write.set(path, text);
+    } else if (template.isUnchanged(path, old)) write.set(path, text);
+    else if (isWorkflow(path)) changedWorkflows.set(path, text);
+    else if (path === 'README.md') {
+      const own = template.ownChapters(old);
+      if (own !== null) write.set(path, own === '' ? text : `${text}\n${own}\n`);
+    }
+  }
+
+  const aside = [...action.keys()].filter(path => {
+    const old = there.get(path);
+    return (
+      old !== undefined && !path.includes('/dist/') && old !== action.get(path) && !template.isUnchanged(path, old)
+    );
+  });
+  for (const [path, text] of action) write.set(path, text);
+
+  const keepsPackages = DEPENDENCY_KEYS.some(key => key in (next ?? manifest));
+  const remove = [...there].flatMap(([path, text]) => {
+    const needed = uses.files.has(path) || (path === '.npmrc' && keepsPackages);
+    return !write.has(path) && !wanted.has(path) && !needed && template.isUnchanged(path, text) ? [path] : [];
+  });
+  const gone = new Set(remove);
+  const folders = new Set(remove.map(path => dirname(path)).filter(folder => folder !== '.'));
+  const stay = [...there.keys()].filter(
+    path =>
+      !gone.has(path) &&
+      !write.has(path) &&
+      path !== PROGRAM_PATH &&
+      (template.hasPath(path) || folders.has(dirname(path))),
+  );
+  const dropped = new Set(
+    Object.keys((manifest['scripts'] as object | undefined) ?? {}).filter(
+      name => next !== null && !(name in (next['scripts'] as object)),
+    ),
+  );
+  const lost = [
+    ...workflows.map(([path, text]) => ({ by: path, text })),
+    ...Object.entries(scripts).map(([name, text]) => ({ by: `the script ${name} in package.json`, text })),
+  ].flatMap(({ by, text }) => usedBy(text, dropped, gone).map(what => ({ by, what })));
+  return { remove, write, aside, workflows: changedWorkflows, stay, lost };
+}
+
+const isWorkflow = (path: string): boolean => /^\.github\/workflows\/[^/]+\.ya?ml$/.test(path);
+
+const startedByNpx = (text: string): string[] =>
+  [...text.matchAll(/\b(?:npx|npm exec)\s+(?:-\S+\s+)*(\S+)/g)].map(([, name = '']) => name);
+
+/** Finds the removed npm scripts and files that a text still names. */
+function usedBy(text: string, scripts: ReadonlySet<string>, files: ReadonlySet<string>): string[] {
+  const run = [...text.matchAll(/\bnpm (?:run(?:-script)? (?:-\S+ )*)?([\w:-]+)/g)].flatMap(([, name = '']) =>
+    scripts.has(name) ? [`npm run ${name}`] : [],
+  );
+  const paths = [...text.matchAll(/[\w.@-]+(?:\/[\w.@-]+)+/g)].flatMap(([path]) =>
+    files.has(join(path)) ? [join(path)] : [],
+  );
+  return [...new Set([...run, ...paths])];
+}
+
+export type StringRecord = Readonly<Record<string, string>>;
+
+export interface ManifestChange {
+  /** The package.json as it is now. */
+  readonly there: PackageJson;
+  /** The package.json of each release of the template. */
+  readonly released: readonly PackageJson[];
+  /** Commands of the program, for `scripts`. */
+  readonly commands: StringRecord;
+  /** Tells whether the owner's own files or scripts use a package. */
+  readonly uses: (name: string) => boolean;
+  /** True if some of the owner's files are code, which Node reads as `type` says. */
+  readonly hasCode: boolean;
+}
+
+/** The keys that tell Node how to load the code of a folder. */
+const MODULE_KEYS = ['type', 'imports'];
+const DEPENDENCY_KEYS = ['dependencies', 'devDependencies', 'optionalDependencies'];
+const words = (value: unknown): StringRecord =>
+  typeof value === 'object' && value !== null ? (value as StringRecord) : {};
+
+/**
+ * Returns the scripts that the owner added or changed. One such as `OLD-COMMAND && ./ours.sh` gets the new command.
+ * @param commands the scripts that replace those of the template
+ */
+function ownerScripts(
+  { scripts }: PackageJson,
+  released: readonly PackageJson[],
+  commands: StringRecord,
+): StringRecord {
+  const all = released.flatMap(one => Object.entries(words(one['scripts'])));
+  const replaced = all.flatMap(([name, old]) => (name in commands ? [[old, commands[name] ?? ''] as const] : []));
+  // The longest first, because `repair` is the beginning of others.
+  replaced.sort(([one], [other]) => other.length - one.length);
+  const own = Object.entries(words(scripts)).filter(
+    ([name, text]) => !all.some(one => isDeepStrictEqual(one, [name, text])),
+  );
+  return Object.fromEntries(
+    own.map(([name, text]) => [name, replaced.reduce((now, [old, to]) => now.replaceAll(old, () => to), text)]),
+  );
+}
+
+/**
+ * Returns the new package.json; null if no script in it is the template's, so that it is the owner's altogether.
+ * Everything that its owner added or changed stays.
+ */
+function migratedManifest({ there, released, commands, uses, hasCode }: ManifestChange): PackageJson | null {
+  const own = ownerScripts(there, released, commands);
+  if (Object.keys(own).length === Object.keys(words(there['scripts'])).length) return null;
+  const stays = ([key, value]: readonly [string, unknown]): boolean =>
+    (MODULE_KEYS.includes(key) && hasCode) || !released.some(one => isDeepStrictEqual(one[key], value));
+  const rest = Object.entries(there).filter(([key]) => key !== 'scripts' && !DEPENDENCY_KEYS.includes(key));
+  const packages = DEPENDENCY_KEYS.map(key => {
+    const all = Object.entries(words(there[key]));
+    const kept = all.filter(
+      ([name, version]) =>
+        uses(name) || !released.some(one => DEPENDENCY_KEYS.some(of => words(one[of])[name] === version)),
+    );
+    return [key, Object.fromEntries(kept)] as const;
+  });
+  return {
+    private: true,
+    engines: { node: '>=20.19' },
+    ...Object.fromEntries(rest.filter(stays)),
+    scripts: { ...commands, ...own },
+    ...Object.fromEntries(packages.filter(([, kept]) => Object.keys(kept).length > 0)),
+  };
+}
+
+export interface CodeDependencies {
+  /** Files that the code imports, and that these import. */
+  readonly files: ReadonlySet<string>;
+  readonly package: (name: string) => boolean;
+  readonly hasCode: boolean;
+}
+
+interface Lock {
+  readonly packages?: Readonly<Record<string, { readonly bin?: object }>>;
+}
+
+/** Windows' editors put a byte order mark before the text. */
+const parseJsonFile = (there: TextsByPath, path: string): PackageJson =>
+  JSON.parse((there.get(path) ?? '{}').replace(/^\ufeff/, ''));
+
+const CODE = /\.[cm]?[jt]sx?$/;
+const IMPORT = /\b(?:from|import|require)\s*\(?\s*['"]([^'"\n]+)['"]/g;
+const ENDINGS = ['', '.ts', '.js', '.mjs', '.cjs', '/index.ts', '/index.js'];
+
+/**
+ * Finds the files and packages that the code in a repository uses, from its text and without running it.
+ * @param isOwn selects the files whose imports count
+ * @param commands command lines, whose programs count too
+ */
+function findCodeDependencies(
+  there: TextsByPath,
+  isOwn: (path: string) => boolean,
+  commands: readonly string[],
+): CodeDependencies {
+  const { packages } = parseJsonFile(there, 'package-lock.json') as Lock;
+  const { imports = {} } = parseJsonFile(there, 'package.json') as {
+    readonly imports?: Readonly<Record<string, string>>;
+  };
+  const names = new Set(commands.flatMap(command => command.split(/[^\w@/.-]+/)));
+  const files = new Set<string>();
+  const own = [...there.keys()].filter(path => CODE.test(path) && !path.includes('/dist/') && isOwn(path));
+  const open = [...own];
+  for (let path = open.pop(); path !== undefined; path = open.pop())
+    for (const [, name = ''] of (there.get(path) ?? '').matchAll(IMPORT)) {
+      const to = pathOf(name, path, imports);
+      if (to === null) names.add(name.split('/', name.startsWith('@') ? 2 : 1).join('/'));
+      const found = to === null ? undefined : ENDINGS.map(end => `${to}${end}`).find(one => there.has(one));
+      if (found === undefined || files.has(found)) continue;
+      files.add(found);
+      open.push(found);
+    }
+  const programs = (name: string): string[] => Object.keys(packages?.[`node_modules/${name}`]?.bin ?? {});
+  return { files, package: name => [name, ...programs(name)].some(one => names.has(one)), hasCode: own.length > 0 };
+}
+
+/** @returns null for the name of a package */
+function pathOf(name: string, from: string, imports: Readonly<Record<string, string>>): string | null {
+  if (/^\.\.?\//.test(name)) return join(dirname(from), name);
+  const [start, to] = Object.entries(imports).find(([key]) => name.startsWith(key.replace('*', ''))) ?? [];
+  return start === undefined || to === undefined ? null : join(to.replace('*', name.slice(start.length - 1)));
+}

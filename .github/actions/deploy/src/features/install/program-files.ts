@@ -1,0 +1,45 @@
+/** The files that each release brings into a repository: the program, its manual, and what GitHub and editors need. */
+import schema from '#compiler/cluster.schema.json' with { type: 'json' };
+import backupWorkflow from '../../../../../workflows/backup.yml';
+import deployWorkflow from '../../../../../workflows/deploy.yml';
+import deployClusterWorkflow from '../../../../../workflows/deploy-cluster.yml';
+import driftWorkflow from '../../../../../workflows/drift.yml';
+import pullRequestWorkflow from '../../../../../workflows/pull-request.yml';
+import repairWorkflow from '../../../../../workflows/repair.yml';
+import updateWorkflow from '../../../../../workflows/update.yml';
+import actionYml from '../../../action.yml';
+import changelog from '../../../CHANGELOG.md';
+import { VERSION } from '../../base/version.ts';
+import { MANUAL_PAGES } from './manual.ts';
+import type { ProgramRelease } from './release.ts';
+
+const ACTION = '.github/actions/deploy';
+export const PROGRAM_PATH = `${ACTION}/dist/index.cjs`;
+/** Says where the program of a repository came from, so that `update` looks there again. */
+export const ORIGIN_PATH = `${ACTION}/release.json`;
+export const originFileText = (source: string): string => `${JSON.stringify({ source }, null, 2)}\n`;
+export const SCHEMA_PATH = `${ACTION}/cluster.schema.json`;
+
+/**
+ * The release that is running, without its program.
+ * @param licences the licences of all that is part of the program
+ */
+export const bundledRelease = (licences: string): ProgramRelease => ({
+  version: VERSION,
+  changelog,
+  action: {
+    [`${ACTION}/action.yml`]: actionYml,
+    [`${ACTION}/dist/licenses.txt`]: licences,
+    [SCHEMA_PATH]: `${JSON.stringify(schema, null, 2)}\n`,
+    ...MANUAL_PAGES,
+  },
+  workflows: {
+    '.github/workflows/backup.yml': backupWorkflow,
+    '.github/workflows/deploy.yml': deployWorkflow,
+    '.github/workflows/deploy-cluster.yml': deployClusterWorkflow,
+    '.github/workflows/drift.yml': driftWorkflow,
+    '.github/workflows/pull-request.yml': pullRequestWorkflow,
+    '.github/workflows/repair.yml': repairWorkflow,
+    '.github/workflows/update.yml': updateWorkflow,
+  },
+});

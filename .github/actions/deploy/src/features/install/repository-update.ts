@@ -1,0 +1,227 @@
+/** Brings a newer release of the program into a repository that `init` wrote. */
+
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { createTwoFilesPatch } from 'diff';
+import { writeFileAtomically } from '#compiler/command/command-io.ts';
+import { DeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
+import type { Env } from '../../remote/github/client.ts';
+import { NoReleaseError, RELEASE_SOURCE_HINT } from '../../remote/github/release-assets.ts';
+import { fetchRelease } from './fetch-release.ts';
+import { PACKAGE_JSON } from './owner-files.ts';
+import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from './program-files.ts';
+import { readBytesIfExists } from './read-if-exists.ts';
+import type { ProgramRelease, TextsByPath } from './release.ts';
+
+export interface PreparedUpdate {
+  readonly from: string;
+  readonly to: string;
+  readonly source: string;
+  /** One sentence that names the checksum or the commit of the release. */
+  readonly checked: string;
+  /** The changelog between the two releases. */
+  readonly notes: string;
+  readonly plan: UpdatePlan;
+  /** Writes the files, and compiles with the new program. @returns what the compiler said */
+  readonly apply: () => Promise<string>;
+  readonly close: () => void;
+}
+
+interface UpdateInput {
+  readonly folder: string;
+  /** '' for the place that the last update came from. */
+  readonly source: string;
+  readonly sha256: string | null;
+  readonly mayWriteWorkflows: boolean;
+}
+
+/**
+ * A repository that was made from the template holds the sources of the program, and the schema beside them. After a
+ * migration, the schema is beside the program, also where the owner's own changes have kept some of the sources.
+ */
+export const isFromTemplate = (folder: string): boolean =>
+  existsSync(join(folder, 'compiler/compile.ts')) && !existsSync(join(folder, SCHEMA_PATH));
+
+/**
+ * Gets a release and plans the update, without changing the repository.
+ * @returns null if the repository has this release already, or if no newer one was found without naming a source
+ * @throws DeployError E_RELEASE, E_NO_PROGRAM, E_OLDER_RELEASE
+ */
+export async function prepareUpdate(input: UpdateInput, env: Env): Promise<PreparedUpdate | null> {
+  const { folder, mayWriteWorkflows } = input;
+  const installed = join(folder, PROGRAM_PATH);
+  const there = readBytesIfExists(installed);
+  if (there === null || isFromTemplate(folder)) throw noProgram(folder);
+  const source = input.source || originOf(folder);
+  const work = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-'));
+  const close = () => rmSync(work, { recursive: true, force: true });
+  try {
+    const { program, checked } = await fetchRelease(source, work, input.sha256, env);
+    const [old, next] = [await readReleaseFiles(installed, folder), await readReleaseFiles(program, folder)];
+    if (isNewerProgramVersion(old.version, next.version)) {
+      if (input.source !== '') throw olderRelease(old.version, next.version);
+      close();
+      return null;
+    }
+    const files = new Map(
+      [...Object.keys(old.action), ...Object.keys(next.action), ...Object.keys(next.workflows)].flatMap(path => {
+        const text = readBytesIfExists(join(folder, path));
+        return text === null ? [] : [[path, text.toString()] as const];
+      }),
+    );
+    const plan = planUpdate(old, next, files, mayWriteWorkflows);
+    if (there.equals(readFileSync(program)) && plan.write.size === 0 && plan.byHand.length === 0) {
+      close();
+      return null;
+    }
+    const apply = async () => {
+      for (const [path, text] of plan.write) writeFileAtomically(join(folder, path), text);
+      for (const path of plan.remove) rmSync(join(folder, path));
+      writeFileAtomically(join(folder, ORIGIN_PATH), originFileText(source));
+      copyFileSync(program, installed);
+      return compileWithProgram(installed, folder);
+    };
+    return {
+      from: old.version,
+      to: next.version,
+      source,
+      checked,
+      notes: changelogSince(next.changelog, old.version),
+      plan,
+      apply,
+      close,
+    };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+/** Runs a program of another release. It gets no secret, because it need not know any. */
+const run = (program: string, words: readonly string[], folder?: string) =>
+  runProgram(process.execPath, [program, ...words], {
+    env: { PATH: process.env['PATH'] ?? '' },
+    ...(folder === undefined ? {} : { cwd: folder }),
+  });
+
+/** @param folder the repository, for which the release may have a package.json with new commands */
+async function readReleaseFiles(program: string, folder: string): Promise<ProgramRelease> {
+  const { exitCode, stdout } = await run(resolve(program), ['release-files'], folder);
+  if (exitCode === 0) return JSON.parse(stdout);
+  throw new DeployError({
+    code: 'E_RELEASE',
+    message: `${program} does not say what belongs to its release.`,
+    hint: 'It must be version 0.2.0 or newer of starrocks-ha.',
+  });
+}
+
+/** Runs `review` of the new release. @returns its output, and whether a deploy would be refused */
+export async function reviewWithProgram(
+  program: string,
+): Promise<{ readonly said: string; readonly refused: boolean }> {
+  const { exitCode, stdout, stderr } = await run(program, ['review']);
+  return { said: (stdout + stderr).trimEnd(), refused: exitCode === 1 };
+}
+
+/** Runs `compile` of the new release. @returns its output @throws DeployError E_CLUSTER_FILE */
+export async function compileWithProgram(program: string, folder: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await run(program, ['compile'], folder);
+  if (exitCode === 0) return stdout;
+  throw new DeployError({
+    code: 'E_CLUSTER_FILE',
+    message: 'The new release is in place, and cluster.yaml does not compile with it.',
+    hint: 'Fix what it says, and run `npm run compile`. To go back: git checkout .',
+    detail: stderr.trim().split('\n'),
+  });
+}
+
+const UNKNOWN = 'This repository does not say where new releases come from.';
+/** For a repository whose program was copied by hand. */
+export const NO_ORIGIN_HINT = `${UNKNOWN} ${RELEASE_SOURCE_HINT}`;
+
+function originOf(folder: string): string {
+  const text = readBytesIfExists(join(folder, ORIGIN_PATH));
+  const { source } = text === null ? { source: '' } : JSON.parse(text.toString());
+  if (typeof source === 'string' && source !== '') return source;
+  throw new NoReleaseError(UNKNOWN, `${RELEASE_SOURCE_HINT} A folder, a tarball and a git URL work too.`);
+}
+
+const noProgram = (folder: string): DeployError =>
+  new DeployError({
+    code: 'E_NO_PROGRAM',
+    message: `${folder} is no repository that \`starrocks-ha init\` wrote.`,
+    hint: 'In one that was made from the template, `starrocks-ha migrate` makes it such a repository.',
+  });
+
+const olderRelease = (installed: string, next: string): DeployError =>
+  new DeployError({
+    code: 'E_OLDER_RELEASE',
+    message: `This repository has ${installed}, and ${next} is older.`,
+    hint: 'To go back, revert the commit of the update.',
+  });
+
+/** A workflow that its owner has changed, or that the run may not write. */
+export interface ManualWorkflowChange {
+  readonly path: string;
+  /** '' for a workflow that the old release did not have. */
+  readonly from: string;
+  readonly to: string;
+}
+
+interface UpdatePlan {
+  readonly write: TextsByPath;
+  /** Files that only the old release had. */
+  readonly remove: readonly string[];
+  readonly byHand: readonly ManualWorkflowChange[];
+}
+
+/**
+ * Plans what an update does to the files of a repository.
+ * @param there the files of the repository
+ * @param mayWriteWorkflows false for a workflow's token, which GitHub does not let write workflows
+ */
+export function planUpdate(
+  old: ProgramRelease,
+  next: ProgramRelease,
+  there: TextsByPath,
+  mayWriteWorkflows: boolean,
+): UpdatePlan {
+  const write = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
+  const byHand: ManualWorkflowChange[] = [];
+  for (const [path, to] of Object.entries(next.workflows)) {
+    const from = old.workflows[path] ?? '';
+    if (from === to || there.get(path) === to) continue;
+    // A person who deleted a workflow does not want its next version.
+    if (from !== '' && !there.has(path)) continue;
+    if (mayWriteWorkflows && (there.get(path) ?? '') === from) write.set(path, to);
+    else byHand.push({ path, from, to });
+  }
+  const ofProgram = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);
+  const remove = ofProgram.filter(path => there.has(path) && !(path in next.action));
+  return { write, remove, byHand };
+}
+
+/** Returns the lines that a person changes in a workflow. */
+export const workflowPatch = ({ path, from, to }: ManualWorkflowChange): string =>
+  createTwoFilesPatch(path, path, from, to, undefined, undefined, { context: 3 })
+    .split('\n')
+    .filter(line => !/^=+$/.test(line))
+    .join('\n')
+    .trimEnd();
+
+/** Returns the sections of a changelog that are newer than a release, newest first, without the heading of the page. */
+export function changelogSince(changelog: string, version: string): string {
+  const sections = changelog.split(/^(?=## )/m).slice(1);
+  const newer = sections.filter(section => isNewerProgramVersion(/^## (\S+)/.exec(section)?.[1] ?? '', version));
+  return newer.join('').trim();
+}
+
+/** Compares releases such as 1.10.0 and 1.9.2. */
+export function isNewerProgramVersion(one: string, other: string): boolean {
+  const numbers = (version: string) => version.split('.').map(Number);
+  const [left, right] = [numbers(one), numbers(other)];
+  const at = left.findIndex((number, index) => number !== right[index]);
+  return at !== -1 && (left[at] ?? 0) > (right[at] ?? 0);
+}

@@ -1,0 +1,93 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { $ } from 'zx/core';
+import { DeployError } from '../../base/error.ts';
+import { gitUrlHost } from '../../remote/github/server.ts';
+import { withMovedPages } from './manual.ts';
+import { PACKAGE_JSON, withMissingScripts } from './owner-files.ts';
+import { bundledRelease, ORIGIN_PATH, PROGRAM_PATH } from './program-files.ts';
+import { readBytesIfExists } from './read-if-exists.ts';
+import type { ProgramRelease } from './release.ts';
+
+/** @throws DeployError E_NOT_BUILT */
+export function runningRelease(): ProgramRelease {
+  const texts = bundledLicences();
+  if (texts !== null) return bundledRelease(texts);
+  throw new DeployError({
+    code: 'E_NOT_BUILT',
+    message: 'This program runs from its sources, and only the built one can be copied into a repository.',
+    hint: 'Run the built one: node .github/actions/deploy/dist/index.cjs',
+  });
+}
+
+/** Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT */
+export function releaseForUpdate(): ProgramRelease {
+  const release = withMovedPages(runningRelease(), readBytesIfExists('README.md')?.toString() ?? '');
+  return withMissingScripts(release, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);
+}
+
+/** The file of the running program; npm starts a link to it. */
+export const runningProgramPath = (): string => realpathSync(process.argv[1] ?? '');
+
+const NAME = 'starrocks-ha';
+
+/**
+ * Returns where the running program came from, as `update` takes it: `github.com/OWNER/REPOSITORY`, or a git URL. The
+ * package of a release names its repository. npm notes where it got any other package, and git where it cloned from.
+ * @returns null for a single file
+ */
+export async function runningProgramOrigin(): Promise<string | null> {
+  const program = runningProgramPath();
+  if (!program.endsWith(PROGRAM_PATH)) return null;
+  const top = program.slice(0, -PROGRAM_PATH.length);
+  const copied = json(join(top, ORIGIN_PATH))['source'];
+  if (typeof copied === 'string') return copied;
+  const { name, repository } = json(join(top, 'package.json')) as Package;
+  if (name !== NAME) return null;
+  const { packages } = json(join(dirname(top), '.package-lock.json')) as Lock;
+  const published = typeof repository === 'string' ? repository : repository?.url;
+  if (published !== undefined) return releasesOf(published);
+  const url = packages?.[`node_modules/${NAME}`]?.resolved ?? (await cloned(top));
+  return url === null ? null : updateSourceOfUrl(url);
+}
+
+interface Package {
+  readonly name?: string;
+  readonly repository?: string | { readonly url?: string };
+}
+
+interface Lock {
+  readonly packages?: Readonly<Record<string, { readonly resolved?: string }>>;
+}
+
+const json = (file: string): Readonly<Record<string, unknown>> =>
+  JSON.parse(readBytesIfExists(file)?.toString() ?? '{}');
+
+/** A repository that was made from the template has another name, and no releases of this program. */
+async function cloned(top: string): Promise<string | null> {
+  if (!existsSync(join(top, '.git'))) return null;
+  const url = (await $({ nothrow: true, quiet: true })`git -C ${top} remote get-url origin`).stdout.trim();
+  return new RegExp(`/${NAME}(\\.git)?/?$`).test(url) ? url : null;
+}
+
+/** @param url of a GitHub repository with releases, also as `github:acme/starrocks-ha` */
+function releasesOf(url: string): string | null {
+  const short = /^(?:github:)?([\w.-]+\/[\w.-]+)$/.exec(url)?.[1];
+  if (short !== undefined) return `github.com/${short}`;
+  const host = gitUrlHost(url);
+  const path = /^(?:\w+(?:\+\w+)?:\/\/)?[^/:]+(?::\d+)?[/:]([\w.-]+\/[\w.-]+?)(?:\.git)?(?:[/#].*)?$/.exec(url)?.[1];
+  return host === null || path === undefined ? null : `${host}/${path}`;
+}
+
+/** @param url as npm and git write it, such as `git+ssh://git@github.com/acme/starrocks-ha.git#COMMIT` */
+export function updateSourceOfUrl(url: string): string | null {
+  if (gitUrlHost(url) === 'github.com') return releasesOf(url);
+  const plain = url.replace(/^git\+/, '').replace(/#.*$/, '');
+  // A password in the URL must not get into the repository.
+  return /\.git$|^(ssh|git|file):\/\//.test(plain) ? plain.replace(/^(https?:\/\/)[^/@]*@/, '$1') : null;
+}
+
+declare const LICENCES: string | null | undefined;
+
+/** The licences of all that is bundled, or null in a program that runs from its sources. */
+const bundledLicences = (): string | null => (typeof LICENCES === 'undefined' ? null : LICENCES);

@@ -1,0 +1,170 @@
+import { compareReleases, seriesOf } from '#compiler/releases/compare.ts';
+import { RELEASE_SERIES, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
+import { downgradeWarning, requiredDetour } from '#compiler/releases/upgrade-path.ts';
+import { leaderRow } from '../../planner/world/rows.ts';
+import { type Known, unknown } from '../../planner/world/world.ts';
+import type { InventoryByAddress, RunningNode } from '../../remote/machine/machine-seen.ts';
+import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
+import { addressRangeText } from '../../report/addresses.ts';
+import { type ClusterMembers, hostsByRelease, type MemberRow } from '../../report/cluster-members.ts';
+import { machineStates } from '../../report/machine-states.ts';
+import type { MachineState } from '../../report/machine-table.ts';
+import { clusterFindings, type LookFinding, worstFirst } from './findings.ts';
+import { machineFindings } from './machine-findings.ts';
+
+/** The result of one look at a cluster: the page for people and the JSON for programs. */
+export interface ClusterAssessment {
+  readonly asked: string;
+  /** Releases that nodes run, the oldest first. */
+  readonly releases: readonly string[];
+  readonly machines: readonly MachineState[];
+  readonly findings: readonly LookFinding[];
+  readonly next_release: readonly string[];
+  /** Steps that move nodes that run without a container into containers of this program. */
+  readonly bring_over: readonly string[];
+  readonly unseen: readonly BlindSpot[];
+}
+
+/** Judges a running cluster by what StarRocks reports. @param machines what SSH showed; empty if it was not used */
+export function assessCluster(rows: ClusterSurvey, machines: InventoryByAddress = {}): ClusterAssessment {
+  const seen = correctStaleRows(rows, machines);
+  const releases = [...hostsByRelease(seen).keys()].sort(compareReleases);
+  const [oldest] = releases;
+  return {
+    asked: seen.asked,
+    releases,
+    machines: machineStates(seen),
+    findings: worstFirst([...clusterFindings(seen), ...machineFindings(machines)]),
+    next_release: oldest === undefined ? [] : releaseAdvice(oldest),
+    bring_over: containerMigrationSteps(seen, machines),
+    unseen: blindSpots(seen, machines),
+  };
+}
+
+/**
+ * Without a leader, the rows are what the asked FE remembers, and dead nodes are still alive in them. So an FE counts
+ * as alive only if it answers itself. A BE or CN is not alive if neither its machine's FE nor SSH answers.
+ */
+function correctStaleRows(seen: ClusterSurvey, machines: InventoryByAddress): ClusterSurvey & ClusterMembers {
+  const { led, fe_settings, frontends, backends, compute_nodes } = seen;
+  if (led || Object.values(fe_settings).every(({ known }) => !known)) return seen;
+  const isSilent = (host: string): boolean => fe_settings[host]?.known === false;
+  const isGone = (host: string): boolean => isSilent(host) && machines[host]?.known === false;
+  const silent = new Set<MemberRow>();
+  const silenced = <R extends MemberRow>(row: R): R => {
+    const shown = { ...row, alive: false };
+    if (row.alive) silent.add(shown);
+    return shown;
+  };
+  return {
+    ...seen,
+    frontends: frontends.map(row => (isSilent(row.host) ? silenced(row) : row)),
+    backends: backends.map(row => (isGone(row.host) ? silenced(row) : row)),
+    compute_nodes: compute_nodes.map(row => (isGone(row.host) ? silenced(row) : row)),
+    silent,
+  };
+}
+
+/** Something that `look` could not see, and therefore does not judge. */
+interface BlindSpot {
+  readonly what: string;
+  readonly why: string;
+}
+
+type NamedAnswer = readonly [what: string, answer: Known<unknown>];
+
+/** Lists everything that could not be read, with one entry for each reason. */
+function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): BlindSpot[] {
+  const { tablets, thin_tables, be_settings, disks, fe_settings, backends } = cluster;
+  const hosts = new Map(backends.map(({ id, host }) => [id, host]));
+  const all: NamedAnswer[] = [
+    ['missing replicas', tablets],
+    ['tables with few replicas', thin_tables],
+    ['settings of BEs', be_settings],
+    ...onHosts(
+      'disks of BEs',
+      Object.entries(disks).map(([id, answer]) => [hosts.get(id) ?? id, answer]),
+    ),
+    ...onHosts('settings of FEs', Object.entries(fe_settings)),
+    ...onHosts('the machines themselves', Object.entries(machines)),
+    ...onHosts('StarRocks processes', Object.entries(machines).map(processesVisible)),
+  ];
+  return [...byReason(all)].map(([why, whats]) => ({ what: whats.join(', '), why }));
+}
+
+const processesVisible = ([host, machine]: MachinesEntry): NamedAnswer => [
+  host,
+  machine.known && !machine.value.root ? unknown('only root sees them, and sudo asks for a password') : KNOWN,
+];
+
+type MachinesEntry = readonly [host: string, machine: InventoryByAddress[string]];
+
+const KNOWN: Known<null> = { known: true, value: null };
+
+/** Joins the hosts with the same reason: `disks of BEs on 10.0.0.11–13`. */
+const onHosts = (what: string, answers: readonly NamedAnswer[]): NamedAnswer[] =>
+  [...byReason(answers)].map(([why, hosts]) => [`${what} on ${addressRangeText(hosts)}`, unknown(why)]);
+
+function byReason(all: readonly NamedAnswer[]): Map<string, string[]> {
+  const reasons = new Map<string, string[]>();
+  for (const [what, answer] of all)
+    if (!answer.known) reasons.set(answer.reason, [...(reasons.get(answer.reason) ?? []), what]);
+  return reasons;
+}
+
+/** Returns reasons to change the release, and what an upgrade to the next series requires, one sentence each. */
+function releaseAdvice(release: string): string[] {
+  const at = RELEASE_SERIES.findIndex(({ name }) => name === seriesOf(release));
+  const series = RELEASE_SERIES[at];
+  if (series === undefined) return [`This program does not know StarRocks ${seriesOf(release)}: look for a newer one.`];
+  const next = RELEASE_SERIES[at + 1];
+  const bad = UNUSABLE_RELEASES.get(release);
+  return [
+    ...(bad === undefined ? [] : [`StarRocks ${release} ${bad.why}. Take ${bad.instead}.`]),
+    compareReleases(release, series.newest) < 0
+      ? `${series.newest} of ${series.date} is the newest patch of ${series.name}.`
+      : `${release} is the newest patch of ${series.name}.`,
+    ...(series.maintained ? [] : [`${series.name} gets no more fixes.`]),
+    ...(next === undefined ? [] : nextSeriesAdvice(release, next.newest, series.java === next.java ? null : next.java)),
+  ];
+}
+
+/** @param java the other JDK that the next series needs, or null */
+function nextSeriesAdvice(from: string, to: string, java: number | null): string[] {
+  const first = requiredDetour('fe', from, to);
+  const back = downgradeWarning(from, to);
+  return [
+    `The next series is ${seriesOf(to)}, now at ${to}. Upgrade BEs first, then FEs, and the leader last.`,
+    ...(first === null ? [] : [`Before ${seriesOf(to)}: ${first.why}.`]),
+    ...(java === null ? [] : [`${seriesOf(to)} is built for Java ${java}, which its container images bring.`]),
+    ...(back === null ? [] : [back]),
+  ];
+}
+
+/**
+ * Returns the steps that move nodes without a container into containers, on the same data; [] if there are no such
+ * nodes. The program leaves these steps to the user, because each machine stops for a minute.
+ */
+function containerMigrationSteps({ asked, frontends }: ClusterSurvey, machines: InventoryByAddress): string[] {
+  const plain = Object.entries(machines).flatMap(([address, one]) => {
+    const nodes = one.known ? one.value.nodes.filter(({ container }) => container === null) : [];
+    return nodes.length === 0 ? [] : [{ address, nodes }];
+  });
+  if (plain.length === 0) return [];
+  const leader = leaderRow(frontends)?.host;
+  const last = plain.toSorted((a, b) => Number(a.address === leader) - Number(b.address === leader));
+  return [
+    `Write its cluster.yaml with \`npm run import -- --from ${asked}\`, then run \`npm run compile\` and \`npm run trust\`.`,
+    'Install Docker Engine on the machines: `npm run doctor` says what else is missing.',
+    `Go on with one machine after the other, the leader's last: ${last.map(({ address }) => address).join(', ')}.`,
+    `Stop StarRocks there for good: ${[...new Set(plain.flatMap(({ nodes }) => nodes.map(stopCommand)))].join('; ')}.`,
+    'Run `npm run deploy -- --hosts ADDRESS`. It starts containers on the same data.',
+    `Look again before you go on to the next machine: \`npm run look -- ${asked}\` must say that all run.`,
+  ];
+}
+
+/** `stop_be.sh` kills a BE at once without `-g`. */
+function stopCommand({ unit, home, kind }: RunningNode): string {
+  if (unit !== '') return `\`sudo systemctl disable --now ${unit}\``;
+  return `\`${home}/bin/stop_${kind}.sh${kind === 'fe' ? '' : ' -g'}\``;
+}

@@ -1,0 +1,179 @@
+import { hostPort } from '#compiler/contract/address.ts';
+import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
+import { BE_MEMORY_PERCENT_ALONE, BE_MEMORY_PERCENT_BESIDE_FE } from '#compiler/rules/memory.ts';
+import type {
+  WrittenBeInstance,
+  WrittenBePorts,
+  WrittenHost,
+  WrittenStorageFolder,
+} from '#compiler/schema/cluster-yaml.ts';
+import type { BackendRow } from '../../planner/world/world.ts';
+import type { RunningNode } from '../../remote/machine/machine-seen.ts';
+import type { SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
+import { type HostEntrySource, pathOnMachine, runningConf } from './entry-source.ts';
+import { importedConf, importedJvmOptions } from './imported-conf.ts';
+
+/** Where the compiler puts the data of the first BE, below `deploy_dir`. */
+const DEFAULT_STORAGE = '/data/be/storage';
+
+/**
+ * Describes the BEs of a machine.
+ * @param deployDir its `deploy_dir`
+ */
+export function beEntry(source: HostEntrySource, deployDir: string): Partial<WrittenHost> {
+  const { machine, note } = source;
+  const all = machine.backends
+    .toSorted((a, b) => a.heartbeat_port - b.heartbeat_port)
+    .map(row => backendFacts(row, source));
+  const [first] = all;
+  if (first === undefined) return { be: 'none' };
+  const jvm = first.node === undefined ? null : importedJvmOptions(first.node, source.release);
+  for (const left of jvm?.left_out ?? []) note(`JVM options of the BE on ${machine.address} ${left}`);
+  const instances = all.map(one => instanceEntry(one, source));
+  const [own = {}] = instances;
+  const further = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };
+  if (all.length > 1) return { be: { count: all.length, instances: instances.map(withExplicitPorts) }, ...further };
+  const { storage, mem_limit, cpuset, memory_nodes, ports, be_conf } = own;
+  const usual = `${machine.frontend === null ? BE_MEMORY_PERCENT_ALONE : BE_MEMORY_PERCENT_BESIDE_FE}%`;
+  const isUsual = storage?.length === 1 && storage[0]?.path === `${deployDir}${DEFAULT_STORAGE}`;
+  const be = {
+    ...(storage === undefined || isUsual ? {} : { storage }),
+    ...(mem_limit === undefined || mem_limit === usual ? {} : { mem_limit }),
+    ...(cpuset === undefined ? {} : { cpuset }),
+    ...(memory_nodes === undefined ? {} : { memory_nodes }),
+  };
+  return {
+    ...(Object.keys(be).length === 0 ? {} : { be }),
+    ...(ports === undefined ? {} : { ports }),
+    ...(be_conf === undefined ? {} : { be_conf }),
+    ...further,
+  };
+}
+
+interface BackendFacts {
+  readonly row: BackendRow;
+  readonly node: RunningNode | undefined;
+  /** Settings that differ from StarRocks' defaults; null if they are not known. */
+  readonly settings: SettingValues | null;
+  /** Lines of its conf file; null if it could not be read. */
+  readonly lines: SettingValues | null;
+}
+
+function backendFacts(row: BackendRow, { cluster, seen }: HostEntrySource): BackendFacts {
+  const node = seen?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
+  const conf = runningConf(node);
+  const lines = conf === null ? null : Object.fromEntries(conf);
+  // Only a running BE reports its settings.
+  const told = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
+  return { row, node, lines, settings: told ?? lines };
+}
+
+const heartbeatPort = (node: RunningNode): number =>
+  Number(runningConf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
+
+function instanceEntry(one: BackendFacts, source: HostEntrySource): WrittenBeInstance {
+  const { cluster, note } = source;
+  const { row, settings } = one;
+  const who = `the BE on ${row.host}`;
+  if (settings === null) note(`the memory limit and the settings of ${who} are not known`);
+  const disks = cluster.disks[row.id];
+  if (disks?.known !== true) note(`the storage folders of ${who} are not known`);
+  const all = disks?.known === true ? inConfOrder(disks.value, one) : [];
+  const [first, ...more] = all.flatMap(disk => storageEntry(disk, one, note));
+  const ports = nonDefaultPorts(one, note);
+  const conf = importedConf('be_conf', one.lines ?? settings ?? {});
+  return {
+    ...(first === undefined ? {} : { storage: [first, ...more] }),
+    ...(settings === null ? {} : { mem_limit: settings['mem_limit'] ?? '90%' }),
+    ...(one.node?.cpuset ? { cpuset: one.node.cpuset } : {}),
+    ...(one.node?.memory_nodes ? { memory_nodes: one.node.memory_nodes } : {}),
+    ...(Object.keys(ports).length === 0 ? {} : { ports }),
+    ...(conf === null ? {} : { be_conf: conf }),
+  };
+}
+
+/** Reads `storage_root_path`: `/data1,medium:ssd;/data2.SSD`. The medium is the extension, unless it is named. */
+const writtenFolders = ({ lines, settings }: BackendFacts): { readonly path: string; readonly isSsd: boolean }[] =>
+  ((lines ?? settings)?.['storage_root_path'] ?? '').split(';').map(part => {
+    const path = part.split(',')[0]?.trim().replace(/\/+$/, '') ?? '';
+    const [, medium = ''] = /,\s*medium\s*:\s*(\w+)/i.exec(part) ?? /\.(\w+)$/.exec(path) ?? [];
+    return { path, isSsd: medium.toUpperCase() === 'SSD' };
+  });
+
+/** A deploy knows folders by their position, so they keep the one that they have in the conf file. */
+function inConfOrder(disks: readonly StorageDisk[], one: BackendFacts): StorageDisk[] {
+  const written = writtenFolders(one).map(({ path }) => path);
+  const position = ({ path }: StorageDisk): number => (written.includes(path) ? written.indexOf(path) : written.length);
+  return disks.toSorted((a, b) => position(a) - position(b) || (a.path < b.path ? -1 : 1));
+}
+
+const DEFAULT_PORTS: WrittenBePorts = Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)]));
+
+/** The compiler would assign new ports to every BE after the first, so the entry names the ports in use. */
+const withExplicitPorts = (one: WrittenBeInstance, index: number): WrittenBeInstance =>
+  index === 0 ? one : { ...one, ports: { ...DEFAULT_PORTS, ...one.ports } };
+
+/** Returns the ports of a BE or compute node. Its row lacks the starlet_port, which its settings may have. */
+const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): WrittenBePorts => ({
+  be_port: row.be_port,
+  be_http_port: row.http_port,
+  heartbeat_service_port: row.heartbeat_port,
+  brpc_port: row.brpc_port,
+  starlet_port: Number(starlet),
+});
+
+/** Returns the ports that are not StarRocks' defaults. */
+function nonDefaultPorts({ row, settings }: BackendFacts, note: HostEntrySource['note']): WrittenBePorts {
+  if (row.be_port < 0) note(`the BE on ${row.host} has never answered, so its ports are not known`);
+  const ports = runningPorts(row, settings?.['starlet_port']);
+  const other = bePortNames.filter(name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name));
+  return Object.fromEntries(other.map(name => [name, ports[name]]));
+}
+
+function storageEntry(
+  { path, medium }: StorageDisk,
+  one: BackendFacts,
+  note: HostEntrySource['note'],
+): WrittenStorageFolder[] {
+  const { row, node } = one;
+  if (node === undefined) {
+    note(
+      `the BE on ${row.host} stores in ${path}: write the folder of the machine as be.storage, if it has another name there`,
+    );
+    return [];
+  }
+  const there = pathOnMachine(path, node.container);
+  if (there === null) {
+    note(`the folder ${path} of the BE on ${row.host} lies inside its container, and is lost with it`);
+    return [];
+  }
+  const isSsd = medium === null ? writtenFolders(one).find(folder => folder.path === path)?.isSsd : medium === 'SSD';
+  if (isSsd === undefined && one.lines === null)
+    note(`the medium of ${there} on ${row.host} is not known: write \`medium: SSD\` if the BE has it so`);
+  return [{ path: there, ...(isSsd === true && { medium: 'SSD' }) }];
+}
+
+/** Describes the compute node of a machine. cluster.yaml allows only one for each machine. */
+export function cnEntry({ machine, seen, note }: HostEntrySource): Partial<WrittenHost> {
+  const [row, ...others] = machine.compute_nodes;
+  if (row === undefined) return {};
+  for (const { heartbeat_port } of others)
+    note(
+      `the CN ${hostPort(machine.address, heartbeat_port)} has no place in cluster.yaml: a machine has one compute node`,
+    );
+  const node = seen?.nodes.find(({ kind }) => kind === 'cn');
+  const conf = runningConf(node);
+  if (conf === null) note(`the memory limit and the cache of the CN on ${machine.address} are not known`);
+  const is = runningPorts(row, conf?.get('starlet_port'));
+  // Beside a BE, the compiler would assign new ports to the compute node, so the entry names the ports in use.
+  const named = bePortNames.filter(
+    name => (is[name] ?? 0) > 0 && (machine.backends.length > 0 || is[name] !== defaultPort(name)),
+  );
+  const ports = Object.fromEntries(named.map(name => [name, is[name]]));
+  const mem_limit = conf?.get('mem_limit');
+  const cn = {
+    ...(mem_limit === undefined ? {} : { mem_limit }),
+    ...(named.length === 0 ? {} : { ports }),
+  };
+  return { cn: Object.keys(cn).length === 0 ? true : cn };
+}

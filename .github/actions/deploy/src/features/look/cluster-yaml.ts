@@ -1,0 +1,249 @@
+import { isIpv6, isNameAddress } from '#compiler/contract/address.ts';
+import { capitalize } from '#compiler/diagnostics/wording.ts';
+import { type FoundCluster, type ImportSuccess, writeClusterYaml } from '#compiler/import/write.ts';
+import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
+import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
+import { addressKind, isMachineAddress } from '#compiler/rules/addresses.ts';
+import { holdsSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
+import { hasOnlySafeCharacters } from '#compiler/rules/value-characters.ts';
+import type { WrittenDefaults, WrittenHost, WrittenSharedData } from '#compiler/schema/cluster-yaml.ts';
+import { DeployError } from '../../base/error.ts';
+import { leaderRow, renameHostSql } from '../../planner/world/rows.ts';
+import type { FrontendRow } from '../../planner/world/world.ts';
+import type { InventoryByAddress, MachineInventory } from '../../remote/machine/machine-seen.ts';
+import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
+import { addressRangeText } from '../../report/addresses.ts';
+import { hostsByRelease, membersByMachine } from '../../report/cluster-members.ts';
+import { importedHostEntry } from './host-entry.ts';
+
+/** How the machines were reached. */
+export interface SshUserAndPort {
+  readonly user: string;
+  readonly port: number;
+}
+
+/**
+ * Writes the cluster.yaml that describes a cluster as it runs now. It guesses nothing: anything that could not be
+ * seen becomes a note.
+ * @param ssh null if only StarRocks was asked
+ * @throws DeployError E_NOT_IMPORTED for a cluster that cluster.yaml cannot describe
+ */
+export function importRunningCluster(
+  cluster: ClusterSurvey,
+  machines: InventoryByAddress,
+  ssh: SshUserAndPort | null,
+): ImportSuccess {
+  refuseUnsupportedCluster(cluster);
+  const notes = new Set<string>();
+  const note = (text: string) => notes.add(`${capitalize(text)}.`);
+  const release = releaseOfLeader(cluster, note);
+  const entries = membersByMachine(cluster).map(machine => {
+    const seen = machines[machine.address];
+    return importedHostEntry({ machine, cluster, seen: seen?.known === true ? seen.value : null, release, note });
+  });
+  noteUnseen(cluster, machines, note);
+  const storage = sharedDataEntry(cluster, note);
+  const access = ssh === null ? {} : sshDefaults(ssh);
+  const more = {
+    shared_data: storage ?? undefined,
+    ...imagesOf(machines, release, note),
+    ...variablesOf(cluster, note),
+  };
+  const imported = writeClusterYaml({
+    title: `Imported from the cluster at ${cluster.asked}.`,
+    version: release,
+    hasPassword: cluster.user === 'root' && !cluster.open,
+    master_host: founderAddress(cluster),
+    replicas: storage === null ? replicasOf(cluster) : undefined,
+    fe_ports: portsOfFes(cluster),
+    more,
+    hosts: entries.map(entry => ({
+      entry: { ...(storage === null ? entry : asSharedDataHost(entry)), ...access },
+      origins: { fe: 'SHOW FRONTENDS', be: 'SHOW BACKENDS', cn: 'SHOW COMPUTE NODES' },
+    })),
+    notes: [...notes],
+  });
+  if (imported.text !== null) return imported;
+  throw new DeployError({
+    code: 'E_NOT_IMPORTED',
+    message: 'This cluster runs in a way that cluster.yaml does not allow.',
+    hint: 'Change the cluster and import again, or save the draft and finish it by hand.',
+    detail: [...imported.problems, '', ...(imported.draft ?? '').trimEnd().split('\n')],
+  });
+}
+
+type AddNote = (text: string) => void;
+
+function refuseUnsupportedCluster({ frontends, backends, volume }: ClusterSurvey): void {
+  const refuse: Refuse = (message, hint) => {
+    throw new DeployError({ code: 'E_NOT_IMPORTED', message, hint });
+  };
+  if (volume?.known === false || volume?.value === null) {
+    const why = volume.known
+      ? 'it has no default storage volume'
+      : `its storage volume cannot be read: ${volume.reason}`;
+    refuse(
+      `This cluster keeps its data on object storage, but ${why}.`,
+      'Log in as root, or set a default volume first.',
+    );
+  }
+  if (volume !== undefined && backends.length > 0)
+    refuse(
+      'This cluster keeps its data on object storage and has BEs, for which cluster.yaml has no place there.',
+      'Replace its BEs by compute nodes first. `look` works all the same.',
+    );
+  refuseMixedAddresses({ frontends, backends }, refuse);
+}
+
+type Refuse = (message: string, hint: string) => never;
+
+/** The FEs decide between names and addresses: an FE must be registered anew to switch, a BE switches while it runs. */
+function refuseMixedAddresses(
+  { frontends, backends }: Pick<ClusterSurvey, 'frontends' | 'backends'>,
+  refuse: Refuse,
+): void {
+  const hosts = [...new Set([...frontends, ...backends].map(({ host }) => host))];
+  const strange = hosts.filter(host => !isMachineAddress(host));
+  if (strange.length > 0)
+    refuse(
+      `Nodes are registered as ${strange.slice(0, 3).join(', ')}, and cluster.yaml takes only addresses and names at which other machines reach a node.`,
+      'Keep deploying it as before. `look` works all the same.',
+    );
+  if (hosts.some(isIpv6) && hosts.some(host => addressKind(host) === 'ipv4'))
+    refuse(
+      'Some nodes are registered under IPv4 addresses and some under IPv6 addresses, and cluster.yaml takes one of the two.',
+      'Keep deploying it as before. `look` works all the same.',
+    );
+  const byName = isNameAddress(frontends[0]?.host ?? '');
+  const others = hosts.filter(host => isNameAddress(host) !== byName);
+  const [first] = others;
+  if (first === undefined) return;
+  const [is, wanted] = byName ? ['addresses', 'NAME'] : ['host names', 'ADDRESS'];
+  const isOfFe = frontends.some(({ host }) => others.includes(host));
+  refuse(
+    `Some nodes are registered under ${is} (${others.slice(0, 3).join(', ')}), and the others are not. Which of the two a new node gets depends on the FE that leads.`,
+    isOfFe
+      ? 'Register these FEs as the others, one after the other: stop it, drop it, add it, and start it with an empty metadata folder. `look` works all the same.'
+      : `Register them as the others: \`${renameHostSql('BACKEND', first, wanted)}\`. A BE keeps its data and does not restart. \`look\` works all the same.`,
+  );
+}
+
+function releaseOfLeader(cluster: ClusterSurvey, note: AddNote): string {
+  const { frontends } = cluster;
+  const leader = leaderRow(frontends) ?? frontends[0];
+  const release = releaseWithoutBuild(leader?.version ?? '');
+  const others = [...hostsByRelease(cluster)].filter(([one]) => one !== release);
+  for (const [one, hosts] of others)
+    note(`the nodes on ${addressRangeText(hosts)} run ${one}: finish the upgrade first`);
+  return release;
+}
+
+/** An FE's name ends with the time when it was added. The oldest voting FE is the founder, or takes its place. */
+function founderAddress({ frontends }: ClusterSurvey): string {
+  const founded = ({ name }: FrontendRow): number => Number(/_(\d+)$/.exec(name)?.[1] ?? Number.POSITIVE_INFINITY);
+  const voters = frontends.filter(({ role }) => role !== 'OBSERVER');
+  return voters.toSorted((a, b) => founded(a) - founded(b))[0]?.host ?? '';
+}
+
+function replicasOf({ fe_settings }: ClusterSurvey): number | undefined {
+  const [told] = Object.values(fe_settings).flatMap(one => (one.known ? [one.value['default_replication_num']] : []));
+  return told === undefined ? undefined : Number(told);
+}
+
+/** All FEs share their ports. */
+function portsOfFes({ frontends }: ClusterSurvey): FoundCluster['fe_ports'] {
+  const row = leaderRow(frontends) ?? frontends[0];
+  const is: Readonly<Record<FePortName, number>> = {
+    http_port: Number(row?.raw['HttpPort']),
+    rpc_port: Number(row?.raw['RpcPort']),
+    query_port: row?.query_port ?? 0,
+    edit_log_port: row?.edit_log_port ?? 0,
+  };
+  return Object.fromEntries(fePortNames.filter(name => is[name] > 0).map(name => [name, is[name]]));
+}
+
+const sshDefaults = ({ user, port }: SshUserAndPort): Pick<WrittenDefaults, 'ssh'> => {
+  const ssh = { ...(user === 'root' ? {} : { user, sudo: true }), ...(port === 22 ? {} : { port }) };
+  return Object.keys(ssh).length === 0 ? {} : { ssh };
+};
+
+const reachedMachines = (machines: InventoryByAddress): MachineInventory[] =>
+  Object.values(machines).flatMap(one => (one.known ? [one.value] : []));
+
+/** Names images that are not StarRocks' own. */
+function imagesOf(machines: InventoryByAddress, release: string, note: AddNote): { images?: Record<string, string> } {
+  const found = (['fe', 'be'] as const).flatMap(kind => {
+    const nodes = reachedMachines(machines).flatMap(({ nodes: all }) => all.filter(node => node.kind === kind));
+    const [image, ...others] = new Set(nodes.flatMap(({ container }) => container?.image ?? []));
+    if (others.length > 0) note(`the ${kind.toUpperCase()}s run several images: ${[image, ...others].join(', ')}`);
+    if (image === undefined || image === `starrocks/${kind}-ubuntu:${release}`) return [];
+    if (!/:\d+\.\d+\.\d+|@sha256:/.test(image)) {
+      note(`the image ${image} names no exact release, and was left out`);
+      return [];
+    }
+    return [[kind, image] as const];
+  });
+  return found.length === 0 ? {} : { images: Object.fromEntries(found) };
+}
+
+function variablesOf(
+  { variables }: ClusterSurvey,
+  note: AddNote,
+): { variables?: Record<string, string | number | boolean> } {
+  if (variables?.known === false)
+    note(`the global variables are not known (${variables.reason}), and stay as they are`);
+  const lines = Object.entries(variables?.known === true ? variables.value : {}).flatMap(([name, value]) => {
+    if (!hasOnlySafeCharacters(value)) {
+      note(`the global variable ${name} has characters that cluster.yaml does not take, and stays as it is`);
+      return [];
+    }
+    return [[name, /^(true|false|0|-?[1-9]\d{0,14})$/.test(value) ? JSON.parse(value) : value]];
+  });
+  return lines.length === 0 ? {} : { variables: Object.fromEntries(lines) };
+}
+
+function noteUnseen({ fe_settings, be_settings }: ClusterSurvey, machines: InventoryByAddress, note: AddNote): void {
+  const blind = Object.entries(fe_settings).flatMap(([host, one]) => (one.known ? [] : [host]));
+  if (blind.length > 0) note(`the settings of the FEs on ${addressRangeText(blind)} are not known: check fe_conf`);
+  if (!be_settings.known)
+    note('the BEs did not tell their settings: be_conf has what their conf files say, if they were seen');
+  if (reachedMachines(machines).length === 0) {
+    const why = Object.values(machines).find(one => !one.known);
+    note(
+      `nobody looked at the machines over SSH${why?.known === false ? ` (${why.reason})` : ''}: heaps, JVM options, data folders and environment variables are missing`,
+    );
+  } else {
+    const silent = Object.entries(machines).flatMap(([host, one]) =>
+      one.known && one.value.nodes.length > 0 ? [] : [host],
+    );
+    if (silent.length > 0)
+      note(
+        `nobody could see StarRocks on ${addressRangeText(silent)}: heap, JVM options, data folders and environment are missing there`,
+      );
+  }
+}
+
+/** StarRocks shows the secrets that it knows of as asterisks. */
+const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.test(value) || holdsSecret(name, value);
+
+/** Describes the storage volume of a cluster on object storage; null if BEs hold the data. */
+function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void): WrittenSharedData | null {
+  if (volume?.known !== true || volume.value === null) return null;
+  const { location, properties } = volume.value;
+  // StarRocks also shows what is switched off.
+  const set = Object.entries(properties).filter(([, value]) => value !== '' && value !== 'false');
+  const secrets = set.filter(isSecret).map(([name]) => [name, suggestEnvName(name)] as const);
+  const open = set.filter(property => !isSecret(property));
+  if (secrets.length > 0)
+    note(`give the run the secrets of the storage volume as ${secrets.map(([, name]) => name).join(' and ')}`);
+  return {
+    location,
+    ...(open.length === 0 ? {} : { properties: Object.fromEntries(open) }),
+    ...(secrets.length === 0 ? {} : { secrets: Object.fromEntries(secrets) }),
+  };
+}
+
+/** Leaves out the defaults of a cluster on object storage, where a machine has a compute node and no BE. */
+function asSharedDataHost({ be: _, cn = 'none', ...entry }: WrittenHost): WrittenHost {
+  return cn === true ? entry : { ...entry, cn };
+}

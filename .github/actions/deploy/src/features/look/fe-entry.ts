@@ -1,0 +1,102 @@
+import { isDerivedFromMachine, isFeDefault } from '#compiler/releases/fe-default.ts';
+import { confKeyRefusal } from '#compiler/rules/conf.ts';
+import { FE_HEAP_BYTES_ALONE, FE_HEAP_BYTES_BESIDE_BE } from '#compiler/rules/memory.ts';
+import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import type { WrittenHost } from '#compiler/schema/cluster-yaml.ts';
+import schema from '#compiler/schema/keys.json' with { type: 'json' };
+import { toConfSyntax } from '../../planner/world/conf-values.ts';
+import type { RunningNode } from '../../remote/machine/machine-seen.ts';
+import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
+import { type HostEntrySource, pathOnMachine, runningConf } from './entry-source.ts';
+import { importedConf, importedJvmOptions } from './imported-conf.ts';
+
+export const DEFAULT_DEPLOY_DIR = schema.definitions.deploy_dir.default;
+
+/** Where the compiler expects the metadata, below `deploy_dir`. */
+const DEFAULT_META = '/data/fe/meta';
+
+/** Describes the FE of a machine. */
+export function feEntry(source: HostEntrySource): Partial<WrittenHost> {
+  const { machine, seen, note } = source;
+  if (machine.frontend === null) return { fe: 'none' };
+  const who = `the FE on ${machine.address}`;
+  const node = seen?.nodes.find(({ kind }) => kind === 'fe');
+  const conf = importedConf('fe_conf', changedSettings(source, node));
+  const jvm = node === undefined ? null : importedJvmOptions(node, source.release);
+  for (const left of jvm?.left_out ?? []) note(`JVM options of ${who} ${left}`);
+  const usual = (machine.backends.length > 0 ? FE_HEAP_BYTES_BESIDE_BE : FE_HEAP_BYTES_ALONE) / 2 ** 20;
+  return {
+    ...(machine.frontend.role === 'OBSERVER' ? { fe: 'observer' } : {}),
+    ...(node === undefined ? {} : metadataEntry(node, who, source)),
+    ...(jvm === null || jvm.heap === usual ? {} : { resources: { fe_heap: `${jvm.heap}M` } }),
+    ...(conf === null ? {} : { fe_conf: conf }),
+    ...(jvm === null || jvm.options === '' ? {} : { fe_java_options: jvm.options }),
+  };
+}
+
+/**
+ * Returns the settings that differ from the defaults, under their names in the conf file. If that file cannot be
+ * read, they come from the running FE.
+ */
+function changedSettings(source: HostEntrySource, node: RunningNode | undefined): SettingValues {
+  const { machine, cluster, release, note } = source;
+  const answer = cluster.fe_settings[machine.address];
+  const running = Object.entries(answer?.known === true ? answer.value : {});
+  const lines = runningConf(node);
+  if (lines === null) return reportedSettings(running, source);
+  const present = (name: string): string => cluster.fe_aliases[name] ?? name;
+  const written = new Set([...lines.keys()].map(present));
+  const unwritten = running.filter(
+    ([name, value]) =>
+      !written.has(name) &&
+      isFeDefault(name, value, release) === false &&
+      confKeyRefusal(name, 'fe_conf') === undefined,
+  );
+  if (unwritten.length > 0) {
+    const changes = unwritten
+      .map(([name, value]) => `${name} = ${holdsSecret(name, value) ? '***' : value}`)
+      .join(', ');
+    note(`the FE on ${machine.address} runs with ${changes}, but its next restart forgets that: it is not in fe.conf`);
+  }
+  return Object.fromEntries([...lines].filter(([name, value]) => isFeDefault(present(name), value, release) !== true));
+}
+
+function reportedSettings(running: readonly [string, string][], { release, note }: HostEntrySource): SettingValues {
+  // An FE derives some settings from its machine at each start, so cluster.yaml needs none of those.
+  const all = running
+    .filter(([name]) => !isDerivedFromMachine(name))
+    .map(([name, value]) => ({ name, value, byDefault: isFeDefault(name, value, release) }));
+  const unclear = all.filter(({ byDefault }) => byDefault === null).map(({ name }) => name);
+  if (unclear.length > 0)
+    note(`the FEs may have their own ${unclear.join(', ')}: this program does not know the defaults of ${release}`);
+  return Object.fromEntries(
+    all.filter(({ byDefault }) => byDefault === false).map(({ name, value }) => [name, toConfSyntax(value)]),
+  );
+}
+
+function metadataEntry({ meta, container }: RunningNode, who: string, source: HostEntrySource): Partial<WrittenHost> {
+  const { note } = source;
+  if (meta === null) return {};
+  const path = pathOnMachine(meta.path, container);
+  if (path === null) {
+    note(`the metadata of ${who} lies inside its container, and is lost with it`);
+    return {};
+  }
+  const folder = path.endsWith(DEFAULT_META) ? path.slice(0, -DEFAULT_META.length) : '';
+  if (folder === DEFAULT_DEPLOY_DIR) return {};
+  return folder === '' || isInTheWayOfData(folder, source) ? { folders: { fe_meta: path } } : { deploy_dir: folder };
+}
+
+/** Whether a BE stores data in a part of this folder where `deploy_dir` allows none. */
+function isInTheWayOfData(folder: string, { machine, cluster, seen }: HostEntrySource): boolean {
+  const paths = machine.backends.flatMap(({ id }) => {
+    const disks = cluster.disks[id];
+    return disks?.known === true ? disks.value.map(({ path }) => path) : [];
+  });
+  return (seen?.nodes ?? [])
+    .filter(({ kind }) => kind === 'be')
+    .flatMap(({ container }) => paths.flatMap(path => pathOnMachine(path, container) ?? []))
+    .some(
+      path => path.startsWith(`${folder}/`) && (machine.backends.length > 1 || !path.startsWith(`${folder}/data/be/`)),
+    );
+}

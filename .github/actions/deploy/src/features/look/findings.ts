@@ -1,0 +1,295 @@
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { isAtLeast, releaseWithoutBuild } from '#compiler/releases/compare.ts';
+import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
+import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import { parseShownBytes } from '../../planner/world/gates.ts';
+import { rowEndpoint } from '../../planner/world/rows.ts';
+import { STATISTICS_DATABASE } from '../../remote/starrocks/replicas.ts';
+import type { ClusterSurvey, SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
+import { addressRangeText } from '../../report/addresses.ts';
+import { type ClusterMembers, hostsByRelease, memberState } from '../../report/cluster-members.ts';
+
+/** A fault or a risk that `look` has found. */
+export interface LookFinding {
+  /** `bad`: something does not work now. */
+  readonly level: 'bad' | 'warning';
+  /** Never changes, for programs. */
+  readonly code: string;
+  readonly text: string;
+  /** The advice; '' if the text gives it. */
+  readonly todo: string;
+}
+
+export const badFinding = (code: string, text: string, todo = ''): LookFinding => ({ level: 'bad', code, text, todo });
+export const warningFinding = (code: string, text: string, todo = ''): LookFinding => ({
+  level: 'warning',
+  code,
+  text,
+  todo,
+});
+
+export const worstFirst = (all: readonly LookFinding[]): LookFinding[] => [
+  ...all.filter(({ level }) => level === 'bad'),
+  ...all.filter(({ level }) => level === 'warning'),
+];
+
+/** Returns the faults and risks that StarRocks' own answers show. */
+export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): LookFinding[] =>
+  worstFirst([
+    ...nodeFindings(seen),
+    ...quorumFindings(seen),
+    ...tabletFindings(seen),
+    ...diskFindings(seen),
+    ...replicaFindings(seen),
+    ...releaseFindings(seen),
+    ...settingFindings(seen),
+    ...loginFindings(seen),
+  ]);
+
+function nodeFindings(seen: ClusterMembers): LookFinding[] {
+  const { led, frontends, backends, compute_nodes } = seen;
+  const leaderless = led
+    ? []
+    : [
+        badFinding(
+          'no-leader',
+          'No FE leads, so nothing can be loaded or changed. The asked FE told what it remembers.',
+          'Start the FEs that are down: more than half of the voting ones must run.',
+        ),
+      ];
+  const nodes = [
+    ...frontends.map(row => ({ ...row, state: memberState(row, seen), kind: 'FE', code: 'fe-down' })),
+    ...backends.map(row => ({ ...row, state: memberState(row, seen), kind: 'BE', code: 'be-down' })),
+    ...compute_nodes.map(row => ({
+      ...row,
+      state: memberState(row, seen),
+      kind: 'CN',
+      code: 'cn-down',
+      last_heartbeat: null,
+    })),
+  ];
+  return [
+    ...leaderless,
+    ...nodes
+      .filter(({ alive }) => !alive)
+      .map(({ state, kind, code, host, last_heartbeat, err_msg }) => {
+        if (state === 'unknown') return badFinding(code, `The ${kind} on ${host} does not answer.`);
+        const since = last_heartbeat === null ? '' : `, last seen ${last_heartbeat} UTC`;
+        // An FE's message is of no use: 3.3 says `Cannot invoke "String.length()" because "s" is null`.
+        const why = kind === 'FE' || err_msg === '' ? '' : `: ${err_msg.trim().replace(/\.+$/, '')}`;
+        return badFinding(code, `The ${kind} on ${host} is down${since}${why}.`);
+      }),
+    ...backends
+      .filter(({ system_decommissioned }) => system_decommissioned)
+      .map(({ host, tablet_num }) =>
+        warningFinding('draining', `The BE on ${host} is being decommissioned: ${plural(tablet_num, 'tablet')} left.`),
+      ),
+  ];
+}
+
+function quorumFindings({ frontends }: ClusterSurvey): LookFinding[] {
+  const voters = frontends.filter(({ role }) => role !== 'OBSERVER').length;
+  if (voters >= 3 && voters % 2 === 1) return [];
+  const text =
+    voters < 3
+      ? `The cluster has ${plural(voters, 'voting FE')}, so it stops when one fails.`
+      : `${voters} voting FEs bear no more failures than ${voters - 1}.`;
+  return [warningFinding('fe-count', text, 'Run three or five follower FEs: add one, or make one an observer.')];
+}
+
+function tabletFindings({ tablets: seen }: ClusterSurvey): LookFinding[] {
+  if (!seen.known || seen.value.unhealthy === 0) return [];
+  const { unhealthy, total, own_unhealthy } = seen.value;
+  const count = `${unhealthy} of ${plural(total, 'tablet')} ${unhealthy === 1 ? 'is' : 'are'} unhealthy`;
+  const todo = "Stop no BE until SHOW PROC '/statistic' says UnhealthyTabletNum 0.";
+  return [
+    own_unhealthy === unhealthy
+      ? warningFinding('tablets-unhealthy', `${count}, only in StarRocks' own database ${STATISTICS_DATABASE}.`, todo)
+      : badFinding('tablets-unhealthy', `${count}: a replica is missing, lags behind, or is to move.`, todo),
+  ];
+}
+
+/** The limits from which StarRocks refuses loads; a disk must reach both. */
+function refusesLoads({ used_percent, free }: StorageDisk, fe: SettingValues): boolean {
+  const percent = Number(fe['storage_usage_hard_limit_percent'] ?? 95);
+  const reserve = Number(fe['storage_usage_hard_limit_reserve_bytes'] ?? 100 * 1024 ** 3);
+  return used_percent >= percent && (parseShownBytes(free) ?? Number.POSITIVE_INFINITY) <= reserve;
+}
+
+function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): LookFinding[] {
+  const fe = Object.values(fe_settings).find(one => one.known);
+  const settings = fe?.known === true ? fe.value : {};
+  return backends.flatMap(({ id, host, version }): LookFinding[] => {
+    const answer = seen[id];
+    if (answer?.known !== true) return [];
+    // From 4.0 on, the cache of external tables fills a disk up to nine tenths, and makes room for tablets.
+    const fills = isAtLeast(releaseWithoutBuild(version ?? ''), '4.0.0') ? 90 : 80;
+    return answer.value.flatMap((disk): LookFinding[] => {
+      const name = `${disk.path} of the BE on ${host}`;
+      if (disk.state !== 'ONLINE')
+        return [
+          badFinding(
+            'disk-broken',
+            `The disk ${name} is ${disk.state}.`,
+            'Look for I/O errors in be.WARNING and dmesg.',
+          ),
+        ];
+      const full = `The disk ${name} is ${Math.floor(disk.used_percent)} % full, with ${disk.free} free`;
+      if (refusesLoads(disk, settings))
+        return [badFinding('disk-full', `${full}: StarRocks refuses loads.`, 'Delete data, or add disks and BEs.')];
+      return disk.used_percent >= fills ? [warningFinding('disk-filling', `${full}.`)] : [];
+    });
+  });
+}
+
+const tableNames = (names: readonly string[]): string => abbreviateList(names, 5);
+
+function replicaFindings({ thin_tables, backends }: ClusterSurvey): LookFinding[] {
+  if (!thin_tables.known) return [];
+  const { one_replica: one, two_replicas: two, cut } = thin_tables.value;
+  const count = (tables: readonly string[]) => `${cut ? 'More than ' : ''}${plural(tables.length, 'table')}`;
+  const machines = new Set(backends.map(({ host }) => host)).size;
+  const more = machines < 3 ? 'Three BEs on machines of their own can hold three replicas.' : '';
+  return [
+    ...(one.length === 0
+      ? []
+      : [
+          warningFinding(
+            'one-replica',
+            `${count(one)} with one replica: ${tableNames(one)}. A lost disk takes ${one.length === 1 ? 'its' : 'their'} data along.`,
+            more ||
+              'ALTER TABLE … MODIFY PARTITION (*) SET ("replication_num" = "3") copies the data; "default.replication_num" is for new partitions.',
+          ),
+        ]),
+    ...(two.length === 0
+      ? []
+      : [
+          warningFinding(
+            'two-replicas',
+            `${count(two)} with two replicas: ${tableNames(two)}. While one BE is down, loads into them can fail.`,
+            more,
+          ),
+        ]),
+  ];
+}
+
+function releaseFindings(seen: ClusterSurvey): LookFinding[] {
+  const found = hostsByRelease(seen);
+  const mixed = [...found].map(([release, hosts]) => `${release} on ${addressRangeText(hosts)}`);
+  return [
+    ...(found.size < 2
+      ? []
+      : [
+          warningFinding(
+            'mixed-releases',
+            `The nodes run ${found.size} releases: ${mixed.join('; ')}.`,
+            'Finish the upgrade: BEs first, then FEs, the leader last.',
+          ),
+        ]),
+    ...[...found.keys()].flatMap(release => {
+      const reason = UNUSABLE_RELEASES.get(release);
+      return reason === undefined
+        ? []
+        : [
+            warningFinding(
+              'bad-release',
+              `StarRocks ${release} ${reason.why}.`,
+              `Upgrade to ${reason.instead} or later.`,
+            ),
+          ];
+    }),
+  ];
+}
+
+function settingFindings({ frontends, backends, fe_settings, be_settings }: ClusterSurvey): LookFinding[] {
+  const fes = new Map(
+    Object.entries(fe_settings).flatMap(([host, answer]) => (answer.known ? [[host, answer.value] as const] : [])),
+  );
+  const ofBes = be_settings.known ? be_settings.value : null;
+  const alive = ofBes === null ? [] : backends.filter(row => row.alive);
+  const named = alive.map(row => {
+    const alone = alive.filter(({ host }) => host === row.host).length === 1;
+    return [alone ? row.host : rowEndpoint(row), row] as const;
+  });
+  const bes = new Map(named.map(([name, { id }]) => [name, ofBes?.[id] ?? {}]));
+  return [
+    ...differencesWithinRelease(fes, new Map(frontends.map(({ host, version }) => [host, version]))).map(one =>
+      warningFinding('fe-settings', `FEs differ in ${differingSettingText(one)}`, ''),
+    ),
+    ...differencesWithinRelease(bes, new Map(named.map(([name, { version }]) => [name, version]))).map(one =>
+      warningFinding('be-settings', `BEs differ in ${differingSettingText(one)}`, ''),
+    ),
+  ];
+}
+
+/** Defaults change with the release, so only nodes of one release are compared. */
+function differencesWithinRelease(
+  nodes: ReadonlyMap<string, SettingValues>,
+  versions: ReadonlyMap<string, string | null>,
+): DifferingSetting[] {
+  const releases = new Set([...nodes.keys()].map(name => versions.get(name)));
+  return [...releases].flatMap(release =>
+    differingSettings(new Map([...nodes].filter(([name]) => versions.get(name) === release))),
+  );
+}
+
+const loginFindings = ({ open, user }: ClusterSurvey): LookFinding[] =>
+  open
+    ? [
+        warningFinding(
+          'no-password',
+          `${user} logs in without a password, from every machine that reaches the FEs.`,
+          "SET PASSWORD = '*…' sets one on all FEs at once. Send its hash: StarRocks 4 writes a plain word into its audit log.",
+        ),
+      ]
+    : [];
+
+/** A node that does not name a setting has its default. */
+const UNSET = 'the default';
+
+/** A setting with several values on nodes that should be equal. */
+interface DifferingSetting {
+  readonly key: string;
+  /** The most common value first. */
+  readonly values: readonly { readonly value: string; readonly nodes: readonly string[] }[];
+}
+
+/** Each node has its own value: addresses, ports and folders, and what an FE derives from its processors. */
+const PER_NODE_SETTING =
+  /_(dir|path|port)$|^(priority_networks|frontend_address|cluster_id|iceberg_worker_num_threads|query_deploy_threadpool_size|profile_process_blocking_queue_size)$/;
+
+/**
+ * Compares nodes of one kind and one release.
+ * @param nodes settings by name of the node; a missing key has StarRocks' default
+ */
+export function differingSettings(nodes: ReadonlyMap<string, SettingValues>): DifferingSetting[] {
+  const keys = new Set([...nodes.values()].flatMap(settings => Object.keys(settings)));
+  return [...keys]
+    .filter(key => !PER_NODE_SETTING.test(key))
+    .sort()
+    .flatMap(key => {
+      const byValue = new Map<string, string[]>();
+      for (const [name, settings] of nodes) {
+        const value = settings[key] ?? UNSET;
+        byValue.set(value, [...(byValue.get(value) ?? []), name]);
+      }
+      if (byValue.size === 1) return [];
+      const values = [...byValue]
+        .map(([value, names]) => ({
+          value: value !== UNSET && holdsSecret(key, value) ? 'a secret' : value,
+          nodes: names,
+        }))
+        .sort((a, b) => b.nodes.length - a.nodes.length);
+      return [{ key, values }];
+    });
+}
+
+/** Returns `key: usual, but other on 10.0.0.12.` */
+export function differingSettingText({ key, values }: DifferingSetting): string {
+  const [first, ...others] = values.map(({ value, nodes }) => ({ value: value === '' ? 'empty' : value, nodes }));
+  const rest = others.map(({ value, nodes }) => `${value} on ${addressRangeText(nodes)}`);
+  // If no value is the usual one, each gets its nodes.
+  const usual = (first?.nodes.length ?? 0) > (others[0]?.nodes.length ?? 0);
+  const lead = usual ? first?.value : `${first?.value} on ${addressRangeText(first?.nodes ?? [])}`;
+  return `${key}: ${lead}, but ${rest.join(', ')}.`;
+}

@@ -1,0 +1,103 @@
+import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
+import { acceptsMount, containerConfFolder } from '#compiler/rules/container-files.ts';
+import { isReservedEnvName } from '#compiler/rules/environment.ts';
+import type { WrittenHost } from '#compiler/schema/cluster-yaml.ts';
+import schema from '#compiler/schema/keys.json' with { type: 'json' };
+import type { InventoryContainer } from '../../remote/machine/machine-seen.ts';
+import { beEntry, cnEntry } from './be-entry.ts';
+import type { HostEntrySource } from './entry-source.ts';
+import { DEFAULT_DEPLOY_DIR, feEntry } from './fe-entry.ts';
+
+/** Describes one machine as it runs now, with everything that differs from the defaults of cluster.yaml. */
+export function importedHostEntry(source: HostEntrySource): WrittenHost {
+  const { machine, seen, note } = source;
+  const [location, ...others] = [...new Set(machine.backends.map(row => row.location))];
+  if (others.length > 0) note(`the BEs of ${machine.address} have different locations, and a machine has one`);
+  const containers = (seen?.nodes ?? []).flatMap(({ container }) => container ?? []);
+  const names = Object.fromEntries(containers.flatMap(({ extra_hosts }) => extra_hosts));
+  const fe = feEntry(source);
+  const services = {
+    ...fe,
+    ...beEntry(source, fe.deploy_dir ?? DEFAULT_DEPLOY_DIR),
+    ...cnEntry(source),
+    ...environmentEntry('fe', source),
+    ...environmentEntry('be', source),
+  };
+  return {
+    address: machine.address,
+    ...services,
+    ...filesEntry('fe', source),
+    ...filesEntry('be', source),
+    ...(Object.keys(names).length === 0 ? {} : { extra_hosts: names }),
+    ...(location ? { labels: { location } } : {}),
+    ...ulimitsEntry(source),
+    ...runAsEntry(source),
+  };
+}
+
+/** Nodes that run as another user than root keep that user, who owns their data. */
+function runAsEntry({ machine, seen, note }: HostEntrySource): Partial<WrittenHost> {
+  const [user, ...others] = new Set((seen?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
+  if (others.length > 0) note(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
+  // Only root may give files to somebody else, so the next container begins as root.
+  const isKnown = seen?.root === true && user !== undefined && /^[1-9]/.test(user);
+  return isKnown && others.length === 0 ? { run_as: user } : {};
+}
+
+const LIMITS = schema.definitions.ulimits.properties;
+
+/** Docker may be unable to raise limits above those that run now, so lower ones are kept. */
+function ulimitsEntry({ seen }: HostEntrySource): Partial<WrittenHost> {
+  const lower = (['nofile', 'nproc'] as const).flatMap(name => {
+    const { minimum, default: byDefault } = LIMITS[name];
+    const least = Math.min(...(seen?.nodes ?? []).map(({ limits }) => Number(limits[name])).filter(Number.isFinite));
+    return least >= minimum && least < byDefault ? [[name, least] as const] : [];
+  });
+  return lower.length === 0 ? {} : { ulimits: Object.fromEntries(lower) };
+}
+
+function environmentEntry(kind: 'fe' | 'be', { seen }: HostEntrySource): Partial<WrittenHost> {
+  const container = seen?.nodes.find(node => node.kind === kind)?.container;
+  const set = Object.entries(container?.env ?? {}).filter(
+    ([name]) => !isReservedEnvName(name) && !isAppEnvVariable(name),
+  );
+  return set.length === 0 ? {} : { [`${kind}_env`]: Object.fromEntries(set) };
+}
+
+/** Paths in a container for which cluster.yaml has other keys, or that a deploy mounts itself. */
+const KNOWN_MOUNT = /\/(meta|log|plugins|storage(-\d+)?|(fe|be|cn)\.conf)$|^\/opt\/starrocks\/run\//;
+
+/** Describes the other mounts: files beside the conf file, certificates, keytabs. */
+function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostEntrySource): Partial<WrittenHost> {
+  const node = seen?.nodes.find(one => one.kind === kind);
+  const disks = machine.backends.flatMap(({ id }) => {
+    const answer = cluster.disks[id];
+    return answer?.known === true ? answer.value.map(({ path }) => path) : [];
+  });
+  const settings = [node?.conf ?? '', ...Object.values(node?.container?.env ?? {})].join('\n');
+  const used = [...disks, ...(node?.meta == null ? [] : [node.meta.path])];
+  const { [containerConfFolder(kind)]: folder, ...further } = node?.container?.mounts ?? {};
+  if (folder !== undefined)
+    note(
+      `of ${folder}, only ${kind}.conf was read: name other files that the ${kind.toUpperCase()} needs under \`${kind}_files\``,
+    );
+  const mounts = Object.entries(further).filter(
+    ([target]) =>
+      !KNOWN_MOUNT.test(target) &&
+      !isUnusedScript(target, settings) &&
+      !used.some(path => path === target || path.startsWith(`${target}/`)),
+  );
+  const taken = mounts.filter(([target, source]) => acceptsMount(kind, target, source));
+  const others = mounts.filter(mount => !taken.includes(mount)).map(([target]) => target);
+  if (others.length > 0)
+    note(
+      `${containerText(node?.container)} on ${machine.address} mounts ${others.join(', ')}, which cluster.yaml cannot`,
+    );
+  const conf = `${containerConfFolder(kind)}/`;
+  const short = (target: string): string => (target.startsWith(conf) ? target.slice(conf.length) : target);
+  if (taken.length === 0) return {};
+  return { [`${kind}_files`]: Object.fromEntries(taken.map(([target, source]) => [short(target), source])) };
+}
+
+const containerText = (container: InventoryContainer | null | undefined): string =>
+  `the container ${container?.name ?? ''}`;

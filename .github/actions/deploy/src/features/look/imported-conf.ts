@@ -1,0 +1,82 @@
+import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
+import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '#compiler/releases/java.ts';
+import { confKeyRefusal } from '#compiler/rules/conf.ts';
+import { secretProperties } from '#compiler/rules/secret-detection.ts';
+import { isStorageKey } from '#compiler/rules/storage-conf.ts';
+import { extraJvmOptions } from '../../diagnose/hand-made/conf-differences.ts';
+import { heapMib, parseCompiledConf } from '../../planner/world/conf-values.ts';
+import type { RunningNode } from '../../remote/machine/machine-seen.ts';
+import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
+import { runningConf } from './entry-source.ts';
+
+type ConfEntries = Readonly<Record<string, string | number | boolean>>;
+
+/**
+ * Returns settings as `fe_conf` or `be_conf` takes them, without those that the compiler writes itself.
+ * @returns null for no lines
+ */
+export function importedConf(key: 'fe_conf' | 'be_conf', settings: SettingValues): ConfEntries | null {
+  const written = parseCompiledConf(key === 'fe_conf' ? renderFeConf({}) : renderBeConf({}), {});
+  const lines = Object.entries(settings).filter(([name, value]) => {
+    // Upper-case lines are for the shell, and a BE in a container has no log files.
+    if (/^[A-Z]/.test(name) || (key === 'be_conf' && name.startsWith('sys_log_'))) return false;
+    return (
+      confKeyRefusal(name, key) === undefined && !isStorageKey(name) && value !== '' && written.get(name) !== value
+    );
+  });
+  return lines.length === 0 ? null : Object.fromEntries(lines.map(([name, value]) => [name, typedValue(value)]));
+}
+
+/** Numbers and truth values need no quotes in YAML. */
+function typedValue(value: string): string | number | boolean {
+  if (value === 'true' || value === 'false') return value === 'true';
+  return /^(0|-?[1-9]\d{0,14})$/.test(value) ? Number(value) : value;
+}
+
+export interface ImportedJvmOptions {
+  /** -Xmx in MiB; only the FE's counts. */
+  readonly heap: number;
+  /** For `fe_java_options` or `be_java_options`; '' for none. */
+  readonly options: string;
+  /** Why options were left out. Each text continues the words `JVM options of NODE`. */
+  readonly left_out: readonly string[];
+}
+
+/**
+ * Returns the heap, and the JVM options that the compiler does not write itself.
+ * @param release of StarRocks, whose image may have another Java than the machine
+ * @returns null if the conf file could not be read
+ */
+export function importedJvmOptions(node: RunningNode, release: string): ImportedJvmOptions | null {
+  const { kind, home } = node;
+  const found = runningConf(node);
+  if (found === null) return null;
+  const ours =
+    kind === 'fe' ? parseCompiledConf(renderFeConf({}), { STARROCKS_HOME: home }) : new Map<string, string>();
+  const further = extraJvmOptions(kind === 'fe' ? 'fe' : 'be', ours, found).filter(
+    // The compiler opens these packages in every BE.
+    option => !option.startsWith('--add-opens='),
+  );
+  const open = further.filter(option => secretProperties(option).length === 0 && !/[$`"]/.test(option));
+  const java = javaVersionOf(release);
+  const wrong = new Map(
+    jvmOptionProblems(open, java)
+      // An option that no known Java has may belong to the JVM of a custom image.
+      .filter(objection => objection.kind !== 'strange')
+      .map(objection => [objection.option, objection] as const),
+  );
+  const options = [...new Set(open.flatMap(option => wrong.get(option)?.instead ?? [option]))];
+  return {
+    heap: heapMib(found),
+    options: options.join(' '),
+    left_out: [
+      ...(open.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
+      ...unsupportedOptionNotes([...wrong.values()], java),
+    ],
+  };
+}
+
+function unsupportedOptionNotes(wrong: readonly JvmOptionProblem[], java: number): string[] {
+  const names = wrong.filter(({ instead }) => instead.length === 0).map(({ option }) => option);
+  return names.length === 0 ? [] : [`were left out, because Java ${java} does not have them: ${names.join(' ')}`];
+}

@@ -1,0 +1,133 @@
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { formatGigabytes, MIN_META_FREE_BYTES } from '../../planner/conditions/disks.ts';
+import { HUGE_PAGES_FILE } from '../../planner/conditions/kernel.ts';
+import { javaOptionsOf, parseHandWrittenConf } from '../../planner/world/conf-values.ts';
+import type { InventoryByAddress, MachineInventory, RunningNode } from '../../remote/machine/machine-seen.ts';
+import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
+import { addressRangeText } from '../../report/addresses.ts';
+import { badFinding, differingSettings, differingSettingText, type LookFinding, warningFinding } from './findings.ts';
+
+type ReachedMachines = readonly (readonly [address: string, machine: MachineInventory])[];
+
+/** Returns everything that is wrong or risky on the machines themselves. */
+export function machineFindings(machines: InventoryByAddress): LookFinding[] {
+  const reached = Object.entries(machines).flatMap(([address, one]) =>
+    one.known ? [[address, one.value] as const] : [],
+  );
+  return [
+    ...metadataDiskFindings(reached),
+    ...kernelFindings(reached),
+    ...differenceFindings(reached),
+    ...noContainerFindings(reached),
+  ];
+}
+
+const metadataDiskFindings = (reached: ReachedMachines): LookFinding[] =>
+  reached.flatMap(([address, { nodes }]) =>
+    nodes.flatMap(({ meta }) => {
+      if (meta === null || meta.free >= 2 * MIN_META_FREE_BYTES) return [];
+      const text = `The disk with the metadata of the FE on ${address} (${meta.path}) has ${formatGigabytes(meta.free)} free.`;
+      const todo = `Below ${formatGigabytes(MIN_META_FREE_BYTES)} the FE stops.`;
+      return [
+        meta.free < MIN_META_FREE_BYTES ? badFinding('meta-disk', text, todo) : warningFinding('meta-disk', text, todo),
+      ];
+    }),
+  );
+
+/** Settings that end or stall StarRocks, from its documentation (environment_configurations.md). */
+const KERNEL_CHECKS: readonly (readonly [
+  code: string,
+  is: (facts: SettingValues) => boolean,
+  text: string,
+  todo: string,
+])[] = [
+  [
+    'oom-kills',
+    facts => !['', '?', undefined].includes(facts['last_oom_kill']),
+    'The kernel killed processes to free memory',
+    'dmesg names them.',
+  ],
+  ['swap', facts => Number(facts['swap_kib']) > 0, 'Swap is used', 'sudo swapoff -a, and take it out of /etc/fstab.'],
+  [
+    'huge-pages',
+    facts => facts['huge_pages']?.includes('[always]') === true,
+    'Transparent huge pages are set to always',
+    `echo madvise | sudo tee ${HUGE_PAGES_FILE}`,
+  ],
+  [
+    'clock',
+    facts => facts['clock_synchronised'] === 'no',
+    'Nobody sets the clock',
+    'FEs stop when clocks differ by 5 s.',
+  ],
+];
+
+const kernelFindings = (reached: ReachedMachines): LookFinding[] =>
+  KERNEL_CHECKS.flatMap(([code, is, text, todo]) => {
+    const hosts = reached.flatMap(([address, { facts }]) => (is(facts) ? [address] : []));
+    return hosts.length === 0 ? [] : [warningFinding(code, `${text} on ${addressRangeText(hosts)}.`, todo)];
+  });
+
+const COMPARED_FACTS = [
+  'swappiness',
+  'overcommit_memory',
+  'max_map_count',
+  'huge_pages',
+  'somaxconn',
+  'cpus',
+  'zone',
+  'file_system',
+];
+
+function differenceFindings(reached: ReachedMachines): LookFinding[] {
+  const facts = new Map(
+    reached.map(([address, machine]) => [
+      address,
+      Object.fromEntries(COMPARED_FACTS.map(name => [name, machine.facts[name] ?? '?'])),
+    ]),
+  );
+  const nodes = (kind: RunningNode['kind']): Map<string, SettingValues> =>
+    new Map(
+      reached.flatMap(([address, machine]) =>
+        machine.nodes.filter(node => node.kind === kind).map(node => [address, settingsOf(node)] as const),
+      ),
+    );
+  return [
+    ...differingSettings(facts).map(one =>
+      warningFinding('machines-differ', `Machines differ in ${differingSettingText(one)}`),
+    ),
+    ...differingSettings(nodes('fe')).map(one =>
+      warningFinding('fe-settings', `FEs differ in ${differingSettingText(one)}`),
+    ),
+    ...differingSettings(nodes('be')).map(one =>
+      warningFinding('be-settings', `BEs differ in ${differingSettingText(one)}`),
+    ),
+  ];
+}
+
+/** Returns the settings that StarRocks itself does not show. */
+const settingsOf = ({ kind, conf, limits, container }: RunningNode): SettingValues => ({
+  ...parseJvmOptions(javaOptionsOf(parseHandWrittenConf(kind, conf ?? '', {}))),
+  'open files': limits.nofile,
+  image: container?.image ?? 'no container',
+});
+
+/** Options such as `-Xmx8192m` and `-Dname=value` have a value. All others get the value `set`. */
+const parseJvmOptions = (line: string): SettingValues =>
+  Object.fromEntries(
+    line.split(/[\s"']+/).flatMap(option => {
+      const [, name, value] = /^(-Xm[xsn]|-[^=]+)=?(.*)$/.exec(option) ?? [];
+      return name === undefined ? [] : [[name, value || 'set'] as const];
+    }),
+  );
+
+function noContainerFindings(reached: ReachedMachines): LookFinding[] {
+  const plain = reached.flatMap(([address, { nodes }]) =>
+    nodes.filter(({ container }) => container === null).map(node => ({ ...node, address })),
+  );
+  const [first] = plain;
+  if (first === undefined) return [];
+  const how = first.unit === '' ? 'started by hand or by StarGo' : `by ${first.unit}`;
+  const text = `${plural(plain.length, 'node')} run without a container on ${addressRangeText(plain.map(({ address }) => address))}, such as ${first.home} (${how}).`;
+  return [warningFinding('no-container', text)];
+}

@@ -1,0 +1,332 @@
+import { DeployError, type Problem } from '../../base/error.ts';
+import { redactData } from '../../base/safe-text/redact.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import type { ClusterRows } from '../../planner/world/world.ts';
+import type { Env } from '../../remote/github/client.ts';
+import { readDesiredState } from '../../remote/repository/desired-state.ts';
+import { secretValue } from '../../remote/repository/secrets.ts';
+import {
+  type FeQueryOptions,
+  type MachineRoute,
+  observeCluster,
+  sqlAccessTo,
+} from '../../remote/starrocks/cluster-state.ts';
+import { RETRY_AGAIN, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
+import { auditRecord } from '../../report/audit-record.ts';
+import type { HostReport, RunReport } from '../../report/run-report.ts';
+import { writeAuditRecord } from '../../run/audit-records.ts';
+import { rejectHostSelection } from '../../run/chosen-hosts.ts';
+import type { OnProgress } from '../../run/contract.ts';
+import { type ClusterMachines, clusterMachinesAt, initialWorld } from '../../run/fleet.ts';
+import { closeMachines, runWithGracePeriod } from '../../run/frame.ts';
+import { lockHosts } from '../../run/locks.ts';
+import { buildRunReport } from '../../run/make-report.ts';
+import { TaskSteps } from '../../run/own-steps.ts';
+import { prepareRun, type RunInput } from '../../run/prepare-run.ts';
+import { newRunState, type RunOptions } from '../../run/run-state.ts';
+import { unreachedProblems } from '../../run/unreached-problems.ts';
+import { findPassword, type PasswordChange, passwordWeakness, replacePassword } from './replace-password.ts';
+
+/** A user's old and new password, with the environment variables that hold them. */
+export interface PasswordChangeRequest extends PasswordChange {
+  readonly user: string;
+  readonly oldVariable: string;
+  readonly newVariable: string;
+}
+
+/**
+ * Changes the password of the deploy user on a running cluster, and verifies it by logging in at every FE. If the run
+ * is killed, the next one finishes the change.
+ * @throws DeployError for a problem that a person must fix first
+ */
+export async function changePassword(
+  input: RunInput,
+  { variable, value }: NewPassword,
+  env: Env,
+  onProgress: OnProgress,
+  signal: AbortSignal,
+): Promise<RunReport> {
+  const { cluster } = await readDesiredState(input.generated);
+  const { user = ROOT_USER, password_env: oldVariable } = cluster;
+  if (oldVariable === null) throw undeclaredPasswordError();
+  rejectHostSelection(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
+  const newVariable = variable ?? newPasswordVariable(oldVariable);
+  const wanted = readNewPassword(value ?? env[newVariable], newVariable);
+  // The user may have no password yet.
+  const isGiven = secretValue(input.password ?? env[oldVariable]) !== '';
+  const options = await prepareRun({ ...input, password: isGiven ? input.password : '' }, env, onProgress, signal);
+  const secrets = [...options.secrets, wanted];
+  return runPasswordChange({ ...options, secrets }, { user, old: options.password, wanted, oldVariable, newVariable });
+}
+
+interface Progress {
+  /** Empty if there is nothing to do. */
+  readonly steps: TaskSteps;
+  hosts: readonly HostReport[];
+  readonly problems: Problem[];
+  readonly notes: string[];
+}
+
+interface Run {
+  readonly options: RunOptions;
+  readonly change: PasswordChangeRequest;
+  readonly machines: ClusterMachines;
+  /** How to log in to an FE, with the old password. */
+  readonly login: FeQueryOptions;
+  readonly progress: Progress;
+  /** How long an FE that lags may take to learn the new password. */
+  readonly replay: RetryPolicy;
+}
+
+/** A follower replays the leader's journal, usually within a second. */
+const REPLAY: RetryPolicy = { limitMs: 30_000, pauseMs: 500 };
+
+/** Changes the password and returns the report. Problems go into the report; only bugs in this program are thrown. */
+export async function runPasswordChange(
+  options: RunOptions,
+  change: PasswordChangeRequest,
+  replay = REPLAY,
+): Promise<RunReport> {
+  const { desired, signal, secrets, provenance } = options;
+  const started = new Date();
+  // Only FEs know passwords.
+  const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
+  const machines = clusterMachinesAt(frontends, { ...options, password: change.old });
+  const progress: Progress = { steps: new TaskSteps(), hosts: [], problems: [], notes: [] };
+  const { timeouts, fe_ports } = desired.cluster;
+  const login = {
+    user: change.user,
+    password: change.old,
+    query_port: fe_ports.query_port,
+    timeoutMs: timeouts.query * 1000,
+  };
+  const run: Run = { options, change, machines, login, progress, replay };
+  try {
+    await runWithGracePeriod(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
+    const report = redactData(reportOf(run, started), secrets);
+    if (!progress.steps.hasBegun) return report;
+    const record = auditRecord(report, provenance.repository, null);
+    const lost = await writeAuditRecord(machines, machines.locked, record, signal);
+    return { ...report, dangers: [...report.dangers, ...lost], record };
+  } finally {
+    await closeMachines(machines, signal);
+  }
+}
+
+async function carryOut(run: Run): Promise<void> {
+  const { options, change, machines, login, progress } = run;
+  const doing = (text: string | null) => options.onProgress({ host: null, service: null, doing: text });
+  doing('observing');
+  const hosts = await machines.observeMachines();
+  const fes = machines.live.frontends();
+  const leader = await findLeader(fes, run);
+  if (leader.password !== change.wanted) {
+    await checkPasswordPolicy(leader, run);
+    const step = planned(leader, change);
+    progress.steps.plan([step]);
+    if (options.dryRun) return;
+    // A deploy that ran at the same time would lose its login.
+    await lockHosts(options, machines, initialWorld(hosts, leader.rows), []);
+    if (options.signal.aborted) throw new DeployError(cutShort);
+    doing(step.title);
+    await progress.steps.next(() => replacePassword(sqlAccessTo(leader.ask, login), change).then(() => null));
+  }
+  doing('logging in at every FE');
+  progress.hosts = await loginEverywhere(fes, run, leader.rows);
+  for (const { address, outcome, why } of progress.hosts) {
+    if (outcome === 'failed') progress.problems.push(laggingFeProblem(address, run));
+    if (outcome === 'not-reached' || outcome === 'maintenance') progress.notes.push(notAsked(address, why));
+  }
+  doing(null);
+}
+
+interface Leader {
+  readonly rows: ClusterRows;
+  /** The leader; or, if its machine was not reached, another FE, which forwards statements to the leader. */
+  readonly ask: MachineRoute;
+  readonly password: string | null;
+}
+
+/** @throws DeployError E_PASSWORD_WRONG, E_NO_LEADER, or the reason why no machine was reached */
+async function findLeader(fes: readonly MachineRoute[], { machines, change, login }: Run): Promise<Leader> {
+  const seen = await Promise.all(
+    fes.map(async ask => ({ ask, has: await findPassword(ask, login, [change.old, change.wanted]) })),
+  );
+  const strange = seen.filter(({ has }) => has === 'another').map(({ ask }) => ask.address);
+  const reasons: string[] = [];
+  for (const { ask, has } of seen) {
+    if (has === 'another') continue;
+    const rows = has.known ? await observeCluster([ask], { ...login, password: has.value }) : has;
+    if (rows.known && has.known) {
+      const { leader } = rows.value;
+      if (leader !== null && strange.includes(leader)) throw wrongPasswordError(change);
+      const found = seen.find(one => one.ask.address === leader);
+      if (found === undefined || found.has === 'another' || !found.has.known)
+        return { rows: rows.value, ask, password: has.value };
+      return { rows: rows.value, ask: found.ask, password: found.has.value };
+    }
+    if (!rows.known) reasons.push(`${ask.address}: ${rows.reason}`);
+  }
+  if (strange.length > 0) throw wrongPasswordError(change);
+  const [first, ...others] = unreachedProblems(machines.unreached, null);
+  if (seen.length > 0 || first === undefined) throw noLeaderError(change.user, reasons);
+  throw new DeployError({ ...first, step: 'password', detail: others.map(({ message }) => message) });
+}
+
+/** @throws DeployError E_NEW_PASSWORD */
+async function checkPasswordPolicy({ ask, password }: Leader, { change, login }: Run): Promise<void> {
+  const lack = await passwordWeakness(ask, { ...login, password }, change.wanted);
+  if (lack === null) return;
+  throw newPasswordError(
+    `the one in ${change.newVariable} ${lack}`,
+    'fe.conf says enable_validate_password: give another one.',
+  );
+}
+
+const planned = ({ password }: Leader, { user, newVariable }: PasswordChangeRequest) => ({
+  title: `set ${user}'s password`,
+  reason: `${user} ${password === null ? 'has none yet, and gets' : 'gets'} the one in ${newVariable}`,
+});
+
+/**
+ * Logs in at every registered FE with a new connection.
+ * @returns the outcome for each
+ */
+async function loginEverywhere(
+  fes: readonly MachineRoute[],
+  run: Run,
+  { frontends }: ClusterRows,
+): Promise<HostReport[]> {
+  const registered = frontends.map(({ host }) => host);
+  const declared = run.options.desired.cluster.hosts.map(({ address }) => address);
+  return Promise.all(
+    [...new Set([...declared.filter(address => registered.includes(address)), ...registered])].map(async address => {
+      const ask = fes.find(one => one.address === address);
+      const login = ask === undefined ? notReached(address, run) : await loginAt(ask, run);
+      return { address, services: ['starrocks-fe'], ...login };
+    }),
+  );
+}
+
+type LoginResult = Pick<HostReport, 'outcome' | 'why'>;
+
+function loginAt(ask: MachineRoute, { change, login, progress, replay }: Run): Promise<LoginResult> {
+  return withRetries<LoginResult>(replay, async isLate => {
+    const has = await findPassword(ask, login, [change.wanted, change.old]);
+    if (has !== 'another' && !has.known) return { outcome: 'not-reached', why: has.reason };
+    if (has !== 'another' && has.value === change.wanted)
+      return {
+        outcome: progress.steps.hasBegun ? 'applied' : 'unchanged',
+        why: `${change.user} logs in with the new password`,
+      };
+    return isLate() ? { outcome: 'failed', why: `${change.user} does not log in with the new password` } : RETRY_AGAIN;
+  });
+}
+
+function notReached(address: string, { options, machines }: Run): LoginResult {
+  const host = options.desired.cluster.hosts.find(one => one.address === address);
+  if (host === undefined) return { outcome: 'not-reached', why: 'it is not in cluster.yaml' };
+  if (host.maintenance) return { outcome: 'maintenance', why: 'it is in maintenance' };
+  const why = machines.unreached.get(address)?.problem.message.replace(/\.$/, '');
+  return { outcome: 'not-reached', why: why ?? 'its machine was not reached' };
+}
+
+function reportOf({ options, machines, change, progress }: Run, started: Date): RunReport {
+  const { steps, hosts, problems, notes } = progress;
+  const outcome = steps.outcome(problems, 'converged');
+  const report = buildRunReport(options, machines, { ...newRunState(), started, problems, notes });
+  return {
+    ...report,
+    outcome,
+    steps: steps.all,
+    // If no FE was asked, keep the general host reports, which say why.
+    hosts: hosts.length === 0 && problems.length > 0 ? report.hosts : hosts,
+    ...(outcome === 'changed' || outcome === 'converged' ? { todo: todo(change) } : {}),
+  };
+}
+
+/** The secret that the workflows read, whichever variable cluster.yaml names. */
+const GITHUB_SECRET_NAME = 'STARROCKS_PASSWORD';
+
+function todo({ old, wanted, oldVariable, newVariable }: PasswordChangeRequest): string {
+  if (old === wanted) return `${oldVariable} holds it too, so nothing is left to do.`;
+  const secret = oldVariable === GITHUB_SECRET_NAME ? 'the secret' : `the secret ${GITHUB_SECRET_NAME}`;
+  return `Now put it into ${oldVariable}, in your shell and in ${secret} on GitHub: until then, every deploy fails with E_PASSWORD_WRONG. Then delete ${newVariable}.`;
+}
+
+const undeclaredPasswordError = () =>
+  new DeployError({
+    code: 'E_PASSWORD_MISSING',
+    message: 'cluster.yaml does not say that root has a password.',
+    hint: 'Write `password: true` under `starrocks`, and compile. A deploy then gives root the password in STARROCKS_PASSWORD, if it has none.',
+  });
+
+const wrongPasswordError = ({ user, old, oldVariable, newVariable }: PasswordChangeRequest) =>
+  new DeployError({
+    code: 'E_PASSWORD_WRONG',
+    message:
+      old === null
+        ? `The StarRocks user ${user} has a password, but ${oldVariable} is empty, and the one in ${newVariable} is wrong.`
+        : `The StarRocks user ${user} has neither the password in ${oldVariable} nor the one in ${newVariable}.`,
+    hint: `Put the password that ${user} has now into ${oldVariable}, and run this again.${user === ROOT_USER ? '' : ' If the user does not exist yet, deploy first.'}`,
+  });
+
+const noLeaderError = (user: string, reasons: readonly string[]) =>
+  new DeployError({
+    code: 'E_NO_LEADER',
+    message: `The password of ${user} was not changed, because no FE returned the leader's rows (${reasons.join('; ')}).`,
+    hint: 'Start the FEs that are down. `npm run repair -- diagnose` says why they are.',
+  });
+
+const laggingFeProblem = (address: string, { change, replay }: Run): Problem => ({
+  code: 'E_PASSWORD_WRONG',
+  host: address,
+  step: 'verify',
+  message: `The leader has the new password of ${change.user}, but this FE did not take it within ${replay.limitMs / 1000} s.`,
+  hint: `It lags behind the leader: \`npm run repair -- diagnose\` says why. ${todo(change)}`,
+});
+
+const notAsked = (address: string, why: string): string =>
+  `The FE on ${address} could not be asked (${why}). It gets the new password as soon as it follows the leader again.`;
+
+const cutShort: Problem = {
+  code: 'E_CANCELLED',
+  host: null,
+  step: null,
+  message: 'The run was cancelled before every FE was asked for the new password.',
+  hint: 'Run it again: it finds out which password is in force, and continues.',
+};
+
+export interface NewPassword {
+  /** The environment variable that holds the password; null for the default from `newPasswordVariable`. */
+  readonly variable: string | null;
+  /** The password itself, from an input of a workflow; null: read the variable. */
+  readonly value: string | null;
+}
+
+/** Returns the default environment variable for the new password. */
+export const newPasswordVariable = (oldVariable: string): string => `${oldVariable}_NEW`;
+
+/**
+ * Reads the new password as a deploy will read it later.
+ * @throws DeployError E_NEW_PASSWORD if people or programs could not log in with it
+ */
+export function readNewPassword(value: string | undefined, variable: string): string {
+  const password = secretValue(value);
+  if (password === '')
+    throw newPasswordError(`${variable} is empty`, `Put the new password into the environment variable ${variable}.`);
+  if (/\p{Cc}/u.test(password))
+    throw newPasswordError(
+      `${variable} has several lines or a control character`,
+      'Give the password alone, on one line.',
+    );
+  if (password.trim() !== password)
+    throw newPasswordError(
+      `${variable} begins or ends with a blank`,
+      'Remove the blank: other programs may not keep it.',
+    );
+  return password;
+}
+
+const newPasswordError = (what: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_NEW_PASSWORD', message: `The password was not changed: ${what}.`, hint });

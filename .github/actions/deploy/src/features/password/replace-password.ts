@@ -1,0 +1,124 @@
+import { DeployError } from '../../base/error.ts';
+import { type Known, known, unknown } from '../../planner/world/world.ts';
+import type { SqlConnection } from '../../remote/starrocks/client.ts';
+import { type FeQueryOptions, type MachineRoute, withNodeStreams } from '../../remote/starrocks/cluster-state.ts';
+import { isPasswordError, logInToFe, type SqlAccess, setPassword } from '../../remote/starrocks/login.ts';
+import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
+import { errorClause } from '../../remote/starrocks/sql-failure.ts';
+
+/** How a run reaches one FE, whatever its user's password is. */
+type AccessWithoutPassword = Omit<SqlAccess, 'password'>;
+
+export interface PasswordChange {
+  /** The password that the run was given; null for none. */
+  readonly old: string | null;
+  readonly wanted: string;
+}
+
+interface PasswordLogin {
+  readonly sql: SqlConnection;
+  /** The password that the user has on this FE; null for none. */
+  readonly password: string | null;
+}
+
+/** Polls for the new password faster than other statements poll for their effect. */
+const PASSWORD_RETRY: RetryPolicy = { ...ELECTION_RETRY, pauseMs: 200 };
+
+/**
+ * Logs in with the first of these passwords that the FE takes, or with none.
+ * @returns null if the FE takes none of them
+ * @throws SqlFailure that is not about the password
+ */
+async function logInWithAny(
+  way: AccessWithoutPassword,
+  passwords: readonly (string | null)[],
+): Promise<PasswordLogin | null> {
+  for (const password of new Set(passwords)) {
+    try {
+      const { sql, root_open, user_missing } = await logInToFe({ ...way, password });
+      if (!user_missing) return { sql, password: root_open ? null : password };
+      sql.close();
+    } catch (error) {
+      if (!isPasswordError(error)) throw error;
+    }
+  }
+  return null;
+}
+
+/**
+ * Finds out which of these passwords the user has on one FE. Tries them in this order, then none.
+ * @returns the password, null for none; `another` if the FE takes none of them; unknown if it does not answer
+ */
+export const findPassword = (
+  fe: MachineRoute,
+  { query_port, ...options }: FeQueryOptions,
+  passwords: readonly (string | null)[],
+): Promise<Known<string | null> | 'another'> =>
+  withNodeStreams(fe, query_port, options, connect => logInWithAny({ connect, ...options }, passwords)).then(
+    opened => (opened === null ? 'another' : known(opened.password)),
+    error => unknown(errorClause(error)),
+  );
+
+/**
+ * Gives the user the wanted password, through one FE for all. Only a new login proves success, because an answer may get
+ * lost. Tries again while no FE leads.
+ * @throws DeployError if StarRocks refuses it, or the time limit ends
+ */
+export async function replacePassword(
+  way: AccessWithoutPassword,
+  { old, wanted }: PasswordChange,
+  patience = PASSWORD_RETRY,
+): Promise<void> {
+  let accepted = false;
+  return withRetries(patience, async isLate => {
+    const opened = await logInWithAny(way, accepted ? [wanted, old] : [old, wanted]);
+    if (opened === null) throw changedMeanwhileError(way.user);
+    try {
+      if (opened.password === wanted) return;
+      if (!accepted) await setPassword(opened.sql, wanted);
+      accepted = true;
+    } finally {
+      opened.sql.close();
+    }
+    if (isLate()) throw noEffectError(way.user);
+    return RETRY_AGAIN;
+  });
+}
+
+/**
+ * Checks StarRocks' own rule for passwords, if the FE has it switched on (`enable_validate_password`). The FE itself can
+ * apply it only to plain text, and it gets a hash.
+ * @returns what `wanted` lacks, or null
+ */
+export const passwordWeakness = (
+  fe: MachineRoute,
+  { query_port, ...options }: FeQueryOptions,
+  wanted: string,
+): Promise<string | null> =>
+  withNodeStreams(fe, query_port, options, async connect => {
+    const opened = await logInWithAny({ connect, ...options }, [options.password]);
+    return opened === null ? null : checkPasswordRule(wanted, opened.sql);
+  });
+
+async function checkPasswordRule(password: string, sql: SqlConnection): Promise<string | null> {
+  const rows = await sql.query("ADMIN SHOW FRONTEND CONFIG LIKE 'enable_validate_password'");
+  if (rows[0]?.['Value'] !== 'true') return null;
+  if (password.length < 8) return 'has fewer than 8 characters';
+  return [/\d/, /[a-z]/, /[A-Z]/].every(one => one.test(password))
+    ? null
+    : 'lacks a digit, a lowercase letter or an uppercase letter';
+}
+
+const changedMeanwhileError = (user: string) =>
+  new DeployError({
+    code: 'E_PASSWORD_WRONG',
+    message: `Somebody else has changed the password of ${user} meanwhile.`,
+    hint: `Ask who works on this cluster. Then give this run the password that ${user} has now.`,
+  });
+
+const noEffectError = (user: string) =>
+  new DeployError({
+    code: 'E_SQL_NOT_DONE',
+    message: `StarRocks accepted the new password of ${user} without an error, but still takes the old one.`,
+    hint: 'Check that this FE follows the leader (`npm run repair -- diagnose`), then run this again.',
+  });

@@ -1,0 +1,105 @@
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../../base/error.ts';
+import { shellQuote } from '../../base/shell-text.ts';
+import { hasNoNodes } from '../world/placement.ts';
+import { markerOfOtherCluster } from '../world/strangers.ts';
+import { type ObservedMachine, reachedMachines, type World } from '../world/world.ts';
+import { type Condition, evaluateCondition, refusalsOfResults } from './condition.ts';
+
+/** If a machine belongs to another cluster, all its other problems are about that cluster. */
+export const NOT_IN_OTHER_CLUSTER: Condition = {
+  name: 'belongs to no other cluster',
+  on: 'all',
+  before: 'anything',
+  refuses: 'E_OTHER_CLUSTER',
+  asks: null,
+  wrong: ({ host, machine, fleet: { desired } }) => {
+    const other = markerOfOtherCluster(machine, desired);
+    const of = other && `the cluster ${other.cluster} (${other.repository || 'no repository'})`;
+    return of !== null && `${host.address} belongs to ${of}, not to ${desired.cluster}.`;
+  },
+  why: 'A deploy touches no machine of another cluster.',
+  // The advice must not harm the other cluster.
+  fix: ({ host, machine, fleet: { desired } }) => {
+    const name = markerOfOtherCluster(machine, desired)?.cluster;
+    const otherwise =
+      machine.strangers.length > 0
+        ? `If cluster.yaml only gave the cluster another name, write \`cluster: ${name}\` again`
+        : `If the machine has left ${name} for good, delete ${host.deploy_dir}/state/deployed.json there`;
+    return { todo: `Correct the address in cluster.yaml. ${otherwise}`, command: '' };
+  },
+};
+
+/** Reports each declared machine that belongs to another cluster. */
+export function otherClusterProblems(desired: ClusterJson, { hosts }: World): Problem[] {
+  const machines = reachedMachines(hosts);
+  return desired.hosts.flatMap(host => {
+    const machine = machines.get(host.address);
+    const found =
+      machine === undefined
+        ? null
+        : evaluateCondition(NOT_IN_OTHER_CLUSTER, { host, machine, fleet: { desired, machines } });
+    return found === null ? [] : refusalsOfResults(host.address, [found]);
+  });
+}
+
+export const HAS_ROOT_RIGHTS: Condition = {
+  name: 'root, or sudo without a password',
+  on: 'nodes',
+  before: 'anything',
+  refuses: 'E_NOT_ROOT',
+  asks: { sudo: 'may_sudo' },
+  // Any user with enough rights passes, such as the owner of a sandbox.
+  wrong: ({ host, machine }) => lacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
+  why: 'Root owns the files and processes of containers, and the group docker is not enough to see them.',
+  fix: ({ host, answer }) => ({
+    todo: `To be root there, ${becomeRootHint(host)}`,
+    command: answer?.machine['sudo'] === 'no' ? sudoersCommand(host) : '',
+  }),
+};
+
+const sudoersCommand = ({ ssh }: CompiledHost): string =>
+  `echo ${shellQuote(`${ssh.user} ALL=(ALL) NOPASSWD: ALL`)} | sudo tee /etc/sudoers.d/starrocks-ha`;
+
+export const ACCESS_CONDITIONS: readonly Condition[] = [
+  NOT_IN_OTHER_CLUSTER,
+  HAS_ROOT_RIGHTS,
+  {
+    name: 'no other StarRocks',
+    on: 'nodes',
+    before: 'anything',
+    refuses: 'E_FOREIGN_STARROCKS',
+    asks: null,
+    wrong: ({ host, machine: { strangers } }) =>
+      strangers.length > 0 && `${host.address} has StarRocks that this tool did not start: ${strangers.join(', ')}.`,
+    why: 'A deploy would start a second one beside it.',
+    fix: {
+      todo: 'If it belongs to this cluster, take it over: `npm run repair -- adopt`. Otherwise leave this machine out of cluster.yaml',
+      command: '',
+    },
+  },
+  {
+    name: 'nobody else deploys',
+    on: 'all',
+    before: null,
+    refuses: null,
+    asks: null,
+    wrong: ({ host, machine: { lock } }) => lock !== null && `${lock.run} holds the lock of ${host.address}.`,
+    why: 'A deploy waits until it ends.',
+    fix: { todo: 'If that run is gone, free its lock from here: `npm run repair -- unlock`', command: '' },
+  },
+];
+
+/**
+ * Returns whether the SSH user lacks the rights of root where a deploy needs them: to use Docker, to write the folders, or
+ * to see whose ports are open. Every other problem of that machine may come from this one.
+ */
+export const lacksRoot = (host: CompiledHost, { visitor, docker, disks, listeners }: ObservedMachine): boolean =>
+  visitor === true &&
+  !hasNoNodes(host) &&
+  ((!docker.known && /permission denied/.test(docker.reason)) ||
+    disks.some(({ access }) => access === 'forbidden') ||
+    listeners.some(({ owner }) => owner === '?'));
+
+export const becomeRootHint = ({ ssh }: CompiledHost): string =>
+  `write \`ssh: { user: ${ssh.user}, sudo: true }\` into cluster.yaml, or log in as root`;

@@ -1,0 +1,184 @@
+import { isNameAddress } from '#compiler/contract/address.ts';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../../base/error.ts';
+import { shellQuote } from '../../base/shell-text.ts';
+import type { ClusterView } from '../world/cluster-view.ts';
+import { hasNoNodes } from '../world/placement.ts';
+import type { ObservedMachine } from '../world/world.ts';
+
+/** The result of an attempt to connect. */
+export const CONNECT_RESULTS = ['open', 'refused', 'timeout', 'unreachable', 'unknown'] as const;
+export type ConnectResult = (typeof CONNECT_RESULTS)[number];
+
+/** One machine, with everything that can be known about it. */
+export interface MachineEvidence {
+  readonly host: CompiledHost;
+  readonly machine: ObservedMachine;
+  /** The cluster, with all machines that answered. */
+  readonly fleet: Pick<ClusterView, 'desired' | 'machines'>;
+  /** Answers to the probes that a normal observation does not run; absent if they were not run. */
+  readonly answer?: Answer;
+  /** The compiled files of the machine by path. */
+  readonly files?: ReadonlyMap<string, Buffer>;
+}
+
+interface Answer {
+  /** By the names in `asks`; '?' or missing if the machine could not tell. */
+  readonly machine: Readonly<Record<string, string>>;
+  /** By `address:port`. */
+  readonly reach: Readonly<Record<string, ConnectResult>>;
+}
+
+/** The tasks of a deploy on a machine. Each task needs everything that the earlier ones in this list need. */
+const TASKS = ['anything', 'change', 'start', 'reboot', 'add'] as const;
+export type MachineTask = (typeof TASKS)[number];
+
+type Code = Problem['code'] | null;
+
+/** Something that must be true of a machine. `doctor`, the planner, the preflight check and `diagnose` all read it. */
+export interface Condition {
+  /** The name of the check in `doctor --json`, which never changes. */
+  readonly name: string;
+  /** The machines to which it applies; `named`: those that cluster.yaml calls by a host name. */
+  readonly on: 'all' | 'nodes' | 'fe' | 'be' | 'named';
+  /** The smallest task that needs the condition; null if only `doctor` checks it. */
+  readonly before: MachineTask | null;
+  /** The code with which a deploy refuses; null if it only warns. */
+  readonly refuses: Code | ((examined: MachineEvidence) => Code);
+  /**
+   * Shell commands that print facts about the machine, by the fact's name; null if a normal observation shows all that
+   * `wrong` needs. They can use the functions of probe.sh, the address as `$1`, `deploy_dir` as `$2`, and the host
+   * names of the cluster as `$3` ('' if it uses addresses).
+   */
+  readonly asks: Readonly<Record<string, string>> | null;
+  /** Like `asks`, for facts that only the fix reads. The fix must also work without them. */
+  readonly fixAsks?: Readonly<Record<string, string>>;
+  /** Returns one sentence that names the machine by its address, false if all is well, or null if that is unknown. */
+  readonly wrong: (examined: MachineEvidence) => string | false | null;
+  /** One sentence: why it matters. */
+  readonly why: string;
+  readonly fix: Fix | ((examined: MachineEvidence) => Fix);
+}
+
+/** Builds a condition on the facts that its own commands print. If a fact is missing, the result is unknown. */
+export const conditionFromFacts = <Fact extends string>(
+  condition: Omit<Condition, 'asks' | 'wrong'> & {
+    readonly asks: Readonly<Record<Fact, string>>;
+    readonly wrong: (facts: Readonly<Record<Fact, string>>, examined: MachineEvidence) => string | false | null;
+  },
+): Condition => ({
+  ...condition,
+  wrong: examined => {
+    const facts: Readonly<Partial<Record<string, string>>> = examined.answer?.machine ?? {};
+    const isKnown = (all: typeof facts): all is Record<Fact, string> =>
+      Object.keys(condition.asks).every(name => (all[name] ?? '?') !== '?');
+    return isKnown(facts) ? condition.wrong(facts, examined) : null;
+  },
+});
+
+/** Returns a check of a numeric fact. Its result is unknown if the fact is no whole number. */
+export const checkNumericFact =
+  <Fact extends string>(fact: Fact, wrong: (value: number, examined: MachineEvidence) => string | false) =>
+  (facts: Readonly<Record<Fact, string>>, examined: MachineEvidence): string | false | null =>
+    /^\d+$/.test(facts[fact]) ? wrong(Number(facts[fact]), examined) : null;
+
+export const taskNeedsCondition = (task: MachineTask, { before }: Condition): boolean =>
+  before !== null && TASKS.indexOf(before) <= TASKS.indexOf(task);
+
+/** `fail`: a deploy that needs the condition is refused. `warn`: it goes on, and says so. */
+export type CheckLevel = 'ok' | 'warn' | 'fail' | 'unknown';
+
+/** The result of one condition on one machine, worded the same for every command. */
+export interface ConditionResult extends Fix {
+  readonly name: string;
+  readonly level: CheckLevel;
+  /** Why a deploy is refused; null if it is not. */
+  readonly code: Code;
+  /** The fault and why it matters; '' if there is none. */
+  readonly says: string;
+}
+
+export const fixOf = ({ fix }: Condition, examined: MachineEvidence): Fix =>
+  typeof fix === 'function' ? fix(examined) : fix;
+
+/** Returns null if the condition does not matter on this machine. */
+export function evaluateCondition(condition: Condition, examined: MachineEvidence): ConditionResult | null {
+  const { host } = examined;
+  const { name, on, why, refuses } = condition;
+  if (
+    !{
+      all: true,
+      nodes: !hasNoNodes(host),
+      fe: host.fe !== null,
+      be: host.be.length > 0,
+      named: isNameAddress(host.address),
+    }[on]
+  )
+    return null;
+  const wrong = condition.wrong(examined);
+  if (!wrong) return { name, level: wrong === null ? 'unknown' : 'ok', code: null, says: '', todo: '', command: '' };
+  const code = typeof refuses === 'function' ? refuses(examined) : refuses;
+  const level = code === null ? 'warn' : 'fail';
+  return { name, level, code, says: `${wrong} ${why}`, ...fixOf(condition, examined) };
+}
+
+/** Returns a problem for each result that makes a deploy refuse. */
+export const refusalsOfResults = (host: string, found: readonly ConditionResult[]): Problem[] =>
+  found.flatMap(one =>
+    one.code === null ? [] : [{ code: one.code, host, step: 'plan', message: one.says, hint: fixText(one) }],
+  );
+
+/** A change that root makes on a machine. Its values are data: no shell reads them. */
+export type MachineChange =
+  /** A sysctl setting. It applies at once, and after each reboot. */
+  | { readonly kind: 'setting'; readonly name: string; readonly value: string }
+  /** `write` replaces the file, and `add` adds the lines at its end, also where its last line has no line break. */
+  | { readonly kind: 'write' | 'add'; readonly path: string; readonly lines: readonly string[] }
+  /** Runs a command. If a `try` fails, the next change still runs. */
+  | { readonly kind: 'run' | 'try'; readonly words: readonly string[] };
+
+export interface Fix {
+  /** The advice, as one sentence without its full stop. */
+  readonly todo: string;
+  /** The command that does it; '' if there is none. */
+  readonly command: string;
+  /** The command as data, for `doctor --fix`. Absent if a person must decide, because it could harm other programs. */
+  readonly changes?: readonly MachineChange[];
+}
+
+/** A fix that harms nothing: `doctor` prints it, and `doctor --fix` makes the same changes. */
+export const safeFix = (todo: string, changes: readonly MachineChange[]): Fix =>
+  changes.length === 0 ? { todo, command: '' } : { todo, command: shellCommandOfChanges(changes), changes };
+
+/** Returns the fix without its changes, so that a person decides: `doctor --fix` skips it. */
+export const manualFix = ({ todo, command }: Fix): Fix => ({ todo, command });
+
+export const commandChange = (...words: readonly string[]): MachineChange => ({ kind: 'run', words });
+
+export const SYSCTL_FILE = '/etc/sysctl.d/90-starrocks.conf';
+
+/** Returns one command line that makes these changes, all settings of the kernel at once. */
+export function shellCommandOfChanges(changes: readonly MachineChange[]): string {
+  const settings = changes.flatMap(one => (one.kind === 'setting' ? [`${one.name} = ${one.value}`] : []));
+  const written =
+    settings.length === 0
+      ? []
+      : [`${added([settings.join('\n')], SYSCTL_FILE)} && sudo sysctl -p ${SYSCTL_FILE}`, ' && '];
+  const others = changes.flatMap(one => {
+    if (one.kind === 'setting') return [];
+    if ('lines' in one) return [(one.kind === 'add' ? added : replaced)(one.lines, one.path), ' && '];
+    return [`sudo ${one.words.map(word).join(' ')}`, one.kind === 'try' ? '; ' : ' && '];
+  });
+  return [...written, ...others].slice(0, -1).join('');
+}
+
+const replaced = (lines: readonly string[], path: string): string =>
+  `echo ${shellQuote(lines.join('\n'))} | sudo tee ${word(path)}`;
+
+/** The empty word ends a last line that has no line break. */
+const added = (lines: readonly string[], path: string): string =>
+  `printf '%s\\n' ${['', ...lines].map(shellQuote).join(' ')} | sudo tee -a ${word(path)}`;
+
+const word = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : shellQuote(text));
+
+export const fixText = ({ todo, command }: Fix): string => (command === '' ? `${todo}.` : `${todo}: \`${command}\`.`);

@@ -1,0 +1,247 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '../../base/shell-text.ts';
+import { nodeServicesOf } from '../world/placement.ts';
+import type { Disk } from '../world/world.ts';
+import {
+  type Condition,
+  checkNumericFact,
+  commandChange,
+  conditionFromFacts,
+  type MachineEvidence,
+  safeFix,
+} from './condition.ts';
+
+/** Prints `SOURCE FREE_KIB MOUNT` for each file system, with a semicolon behind it. */
+export const LIST_DISKS_COMMAND = `df -Pk 2>/dev/null | awk 'NR > 1 { printf "%s %s %s;", $1, $4, $6 }'`;
+
+/** File systems without a disk, and places that are not for data. */
+const NO_DISK = /^(tmpfs|devtmpfs|udev|shm|none|efivarfs|squashfs|\/dev\/loop\d+)$/;
+const NOT_FOR_DATA = /^\/(boot|dev|proc|run|sys|snap|tmp|var\/lib\/docker)(\/|$)/;
+
+/** Returns the free bytes of the disks that could hold data, by the place where each is mounted. */
+export function parseDataDisks(printed: string): ReadonlyMap<string, number> {
+  const disks = [...printed.matchAll(/(\S+) (\d+) (\/[^;]*);/g)].filter(
+    ([, source = '', , mount = '']) => !NO_DISK.test(source) && !NOT_FOR_DATA.test(mount),
+  );
+  return new Map(disks.map(([, , free, mount = '']) => [mount, Number(free) * 1024]));
+}
+
+/**
+ * Bytes that an FE needs free on the disk of its metadata. With less, it exits at once: MetaHelper.checkMetaDir
+ * compares with the default of FREE_DISK in BDB JE, which is 5 GiB.
+ */
+export const MIN_META_FREE_BYTES = 5 * 2 ** 30;
+const MIN_STORAGE_FREE_BYTES = 20e9;
+
+export const formatGigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`;
+
+const foldersOf = (host: CompiledHost, use: 'meta' | 'storage'): string[] =>
+  nodeServicesOf(host).flatMap(({ folders }) =>
+    folders.filter(folder => folder.use === use).map(folder => folder.host),
+  );
+
+/**
+ * Describes a disk of these folders with less than `floor` bytes free; false if none has, null if none was observed.
+ */
+export function describeFullDisk(
+  examined: MachineEvidence,
+  use: 'meta' | 'storage',
+  floor: number,
+): string | false | null {
+  const { host, machine } = examined;
+  const disks = machine.disks.filter(({ path }) => foldersOf(host, use).includes(path));
+  if (disks.length === 0) return null;
+  const full = disks.find(disk => disk.free < floor && (use === 'meta' || !isCache(examined, disk)));
+  return full !== undefined && `The disk of ${full.path} on ${host.address} has ${formatGigabytes(full.free)} free.`;
+}
+
+/** Lists the folders that a deploy cannot write, without those below another listed one. */
+const unwritableFolders = ({ machine: { disks } }: MachineEvidence, access: Disk['access']): string =>
+  disks
+    .flatMap(disk => (disk.access === access ? [disk.path] : []))
+    .filter((path, _, all) => !all.some(parent => path.startsWith(`${parent}/`)))
+    .join(', ');
+
+/** The mount point of deploy_dir. */
+const mountOf = ({ host }: MachineEvidence): string =>
+  `"$(df -P ${shellQuote(host.deploy_dir)} | awk 'NR == 2 { print $6 }')"`;
+
+/**
+ * Returns true if the cache explains a full disk. From 4.0 on, a BE caches external tables on its storage disks but
+ * leaves a tenth of them free, so a fuller disk is full of tablets.
+ */
+const isCache = ({ fleet, machine }: MachineEvidence, { free, total }: Disk): boolean =>
+  Number(fleet.desired.version.split('.')[0]) >= 4 &&
+  free >= total / 10 &&
+  Object.values(machine.be).some(data => data?.storage === 'whole');
+
+export const META_DISK_HAS_SPACE: Condition = {
+  name: 'disk of the FE metadata',
+  on: 'fe',
+  before: 'start',
+  refuses: 'E_DISK_FULL',
+  asks: null,
+  wrong: examined => describeFullDisk(examined, 'meta', MIN_META_FREE_BYTES),
+  why: `An FE does not start with less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, and a leader without space stops the cluster.`,
+  fix: ({ host }) => ({
+    todo: 'Free some space there, or put `deploy_dir` on a larger disk',
+    command: `sudo du -xh --max-depth=2 "$(dirname ${shellQuote(foldersOf(host, 'meta')[0] ?? '')})" | sort -h | tail`,
+  }),
+};
+
+export const STORAGE_DISKS_HAVE_SPACE: Condition = {
+  name: 'disks of the BE storage',
+  on: 'be',
+  before: null,
+  refuses: null,
+  asks: null,
+  wrong: examined => describeFullDisk(examined, 'storage', MIN_STORAGE_FREE_BYTES),
+  why: 'A BE with a full disk loads no more data.',
+  fix: {
+    todo: 'Free some space or add a disk: `be: { storage: [...] }`. From StarRocks 4.0 on, `datacache/` there holds copies of external tables, and shrinks by itself',
+    command: 'df -h',
+  },
+};
+
+/** Returns the disk with the most free space, except the root disk, and its free bytes. */
+const largest = (printed: string): readonly [mount: string, free: number] =>
+  [...parseDataDisks(printed)].filter(([mount]) => mount !== '/').toSorted(([, a], [, b]) => b - a)[0] ?? ['/', 0];
+
+/** Whether the folder once had data. The planner decides about these: it knows whether the cluster needs that data. */
+function hadData({ host, machine }: MachineEvidence, path: string): boolean {
+  return nodeServicesOf(host).some(({ name, folders }) => {
+    const data = name === 'starrocks-fe' ? undefined : machine.be[name];
+    if (data === undefined || data.member === null || folders.every(folder => folder.host !== path)) return false;
+    return data.storage === 'empty' || data.lost?.some(one => one.path === path) === true;
+  });
+}
+
+const unmounted = (examined: MachineEvidence, isMeant: (path: string) => boolean): string | false => {
+  const { host, machine } = examined;
+  const folders = (machine.unmounted ?? []).filter(path => isMeant(path) && !hadData(examined, path));
+  return (
+    folders.length > 0 && `/etc/fstab on ${host.address} has a disk for ${folders.join(' and ')} that is not mounted.`
+  );
+};
+
+const MOUNT = {
+  why: 'Everything would go to the root disk, and be hidden as soon as that disk is mounted.',
+  fix: { todo: 'Mount it, or correct /etc/fstab', command: 'sudo mount -a' },
+};
+
+export const DISK_CONDITIONS: readonly Condition[] = [
+  {
+    name: 'disk of deploy_dir is mounted',
+    on: 'all',
+    before: 'change',
+    refuses: 'E_NOT_MOUNTED',
+    asks: null,
+    wrong: examined => unmounted(examined, path => path === examined.host.deploy_dir),
+    ...MOUNT,
+  },
+  {
+    name: 'disks for data are mounted',
+    on: 'nodes',
+    before: 'start',
+    refuses: 'E_NOT_MOUNTED',
+    asks: null,
+    wrong: examined => unmounted(examined, path => !path.startsWith(examined.host.deploy_dir)),
+    ...MOUNT,
+  },
+  {
+    name: 'deploy_dir can be written',
+    on: 'all',
+    before: 'change',
+    refuses: 'E_READ_ONLY',
+    asks: null,
+    wrong: examined => {
+      const { host, machine } = examined;
+      const folders = unwritableFolders(examined, 'forbidden');
+      if (folders !== '') return `The SSH user cannot write ${folders} on ${host.address}.`;
+      return machine.disks.some(({ path }) => path === host.deploy_dir) ? false : null;
+    },
+    why: 'A deploy writes its files there.',
+    fix: ({ host: { ssh, deploy_dir: folder } }) =>
+      safeFix('Log in as root, or set `ssh: { sudo: true }`', [commandChange('install', '-d', '-o', ssh.user, folder)]),
+  },
+  conditionFromFacts({
+    name: 'deploy_dir allows programs',
+    on: 'all',
+    before: null,
+    refuses: null,
+    asks: { mount_options: 'options_of "$2"' },
+    wrong: ({ mount_options: options }, { host }) =>
+      options.split(',').includes('noexec') &&
+      `The file system of ${host.deploy_dir} on ${host.address} is mounted with noexec.`,
+    why: 'Scripts there cannot be started.',
+    fix: examined => ({
+      todo: 'Mount it without noexec, also in /etc/fstab',
+      command: `sudo mount -o remount,exec ${mountOf(examined)}`,
+    }),
+  }),
+  META_DISK_HAS_SPACE,
+  STORAGE_DISKS_HAVE_SPACE,
+  conditionFromFacts({
+    name: 'data is not on a small root disk',
+    on: 'be',
+    before: null,
+    refuses: null,
+    asks: { data_disks: LIST_DISKS_COMMAND },
+    wrong: ({ data_disks }, { host, machine }) => {
+      const own = machine.disks.find(({ path, mount }) => mount === '/' && foldersOf(host, 'storage').includes(path));
+      const [mount, free] = largest(data_disks);
+      if (own === undefined || host.root_disk === true || free < Math.max(2 * own.free, MIN_STORAGE_FREE_BYTES))
+        return false;
+      return `Data on ${host.address} goes to the root disk, with ${formatGigabytes(own.free)} free, and ${mount} has ${formatGigabytes(free)}. To use that, write \`be: { storage: [{ path: ${mount}/be }] }\`.`;
+    },
+    why: 'A full root disk stops the whole machine.',
+    fix: {
+      todo: 'Name that folder in cluster.yaml. A deploy also copies data that is there already',
+      command: 'df -h',
+    },
+  }),
+  conditionFromFacts({
+    name: 'inodes',
+    on: 'all',
+    before: 'start',
+    refuses: null,
+    asks: { inodes_free: 'column -Pi "$(existing "$2")"' },
+    wrong: checkNumericFact('inodes_free', (free, { host }) => {
+      // Some file systems have no fixed number, and show 0.
+      const isLow = free > 0 && free < 100_000;
+      return isLow && `The file system of ${host.deploy_dir} on ${host.address} has room for ${free} more files.`;
+    }),
+    why: 'A BE keeps each tablet in many files.',
+    fix: ({ host }) => ({
+      todo: 'Remove files, or use a file system with more inodes',
+      command: `df -i ${shellQuote(host.deploy_dir)}`,
+    }),
+  }),
+  {
+    name: 'file system is mounted read-write',
+    on: 'all',
+    before: 'change',
+    refuses: 'E_READ_ONLY',
+    asks: null,
+    wrong: examined => {
+      const folders = unwritableFolders(examined, 'read-only');
+      return folders !== '' && `${folders} on ${examined.host.address} is on a file system that is mounted read-only.`;
+    },
+    why: 'Linux does that after errors of a disk.',
+    fix: examined => ({
+      todo: 'See `dmesg` there for disk errors, and mount it read-write',
+      command: `sudo mount -o remount,rw ${mountOf(examined)}`,
+    }),
+  },
+  conditionFromFacts({
+    name: 'file system',
+    on: 'be',
+    before: null,
+    refuses: null,
+    asks: { file_system: `timeout 3 stat -f -c %T "$(existing "$2")"` },
+    wrong: ({ file_system: type }, { host }) =>
+      !/^(ext2\/ext3|ext4|xfs)$/.test(type) && `${host.deploy_dir} on ${host.address} is on ${type}.`,
+    why: 'StarRocks is tested on ext4 and xfs.',
+    fix: { todo: 'Put the data on ext4 or xfs', command: 'lsblk -f' },
+  }),
+];

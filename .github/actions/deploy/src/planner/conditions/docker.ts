@@ -1,0 +1,198 @@
+import { shellQuote } from '../../base/shell-text.ts';
+import { allServicesOf } from '../world/placement.ts';
+import {
+  type Condition,
+  checkNumericFact,
+  commandChange,
+  conditionFromFacts,
+  type Fix,
+  type MachineChange,
+  type MachineEvidence,
+  safeFix,
+  shellCommandOfChanges,
+} from './condition.ts';
+import { formatGigabytes } from './disks.ts';
+import {
+  DOCKER_INSTALL_URL,
+  installCompose,
+  installDocker,
+  installPackages,
+  manualDockerAdvice,
+  START_DOCKER,
+} from './packages.ts';
+
+const where = (changes: readonly MachineChange[]): string => (changes.length === 0 ? `: ${DOCKER_INSTALL_URL}` : '');
+
+function updateCompose(examined: MachineEvidence): Fix {
+  const changes = installCompose(examined);
+  return safeFix(`Install the Compose plugin (v2) from where Docker Engine came${where(changes)}`, changes);
+}
+
+function repairDocker(examined: MachineEvidence): Fix {
+  const { docker } = examined.machine;
+  if (docker.known) return updateCompose(examined);
+  if (docker.fix !== undefined) return { todo: docker.fix.replace(/\.$/, ''), command: '' };
+  if (docker.reason.includes('Compose plugin')) return updateCompose(examined);
+  // Installing Docker would replace podman's `docker` command, and podman may run other containers.
+  const isFree = /not installed/.test(docker.reason) && !/podman/.test(docker.reason);
+  if (!isFree && !/podman/.test(docker.reason)) return safeFix('Start Docker, also at each boot', [START_DOCKER]);
+  const { from, changes } = isFree ? installDocker(examined) : { from: '', changes: [] };
+  const outlive = changes.length > 0 && examined.answer?.machine['docker_conf'] === 'none' ? LIVE_RESTORE : [];
+  const how = isFree && changes.length === 0 ? manualDockerAdvice(examined) : `${from}${where(changes)}`;
+  return safeFix(`Install Docker Engine and the Compose plugin (v2)${how}`, [...outlive, ...changes]);
+}
+
+/** Only for a machine without a daemon.json: this program cannot know what existing settings are for. */
+const LIVE_RESTORE: readonly MachineChange[] = [
+  commandChange('install', '-d', '/etc/docker'),
+  { kind: 'write', path: '/etc/docker/daemon.json', lines: ['{ "live-restore": true }'] },
+];
+
+export const DOCKER_WORKS: Condition = {
+  name: 'Docker Engine',
+  on: 'all',
+  before: 'anything',
+  refuses: 'E_DOCKER',
+  asks: null,
+  wrong: ({ host, machine: { docker } }) =>
+    !docker.known && `Docker cannot be used on ${host.address}: ${docker.reason}.`,
+  why: 'Without it, containers can be neither seen nor started.',
+  fixAsks: { docker_package: 'docker_package' },
+  fix: repairDocker,
+};
+
+/** The capability to give a container a higher limit than one's own. */
+const CAP_SYS_RESOURCE = 24n;
+
+/** Open files that the compiled containers of a machine ask for: `ulimits.nofile` of cluster.yaml. */
+const wantedFiles = ({ files }: MachineEvidence): number =>
+  Number(/^NOFILE=(\d+)$/m.exec(files?.get('.env')?.toString() ?? '')?.[1] ?? 655_350);
+
+export const DOCKER_ALLOWS_ULIMITS = conditionFromFacts({
+  name: 'limits that Docker may give',
+  on: 'nodes',
+  before: 'add',
+  refuses: null,
+  asks: {
+    docker_nofile: `awk '/^Max open files/ { print $5 }' "/proc/$(running dockerd)/limits" 2>/dev/null`,
+    docker_caps: `sed -n 's/^CapEff:[[:space:]]*//p' "/proc/$(running dockerd)/status" 2>/dev/null`,
+  },
+  wrong: ({ docker_nofile: given, docker_caps: capabilities }, examined) => {
+    if (!/^\d+ [0-9a-f]+$/.test(`${given} ${capabilities}`)) return null;
+    const raises = ((BigInt(`0x${capabilities}`) >> CAP_SYS_RESOURCE) & 1n) === 1n;
+    const wanted = wantedFiles(examined);
+    const seen = `Docker on ${examined.host.address} may give ${given} open files, but containers ask for ${wanted}.`;
+    return !raises && Number(given) < wanted && seen;
+  },
+  why: 'Docker does not start a container that asks for more open files than Docker may give.',
+  fix: {
+    todo: 'Lower `ulimits` in cluster.yaml, or write `LimitNOFILE=1048576` below [Service] and restart Docker',
+    command: 'sudo systemctl edit docker',
+  },
+});
+
+export const DOCKER_HAS_SPACE = conditionFromFacts({
+  name: 'space for images',
+  on: 'all',
+  before: 'add',
+  refuses: null,
+  asks: { docker_root_free_kib: 'free_for_docker' },
+  wrong: checkNumericFact(
+    'docker_root_free_kib',
+    (free, { host }) =>
+      free * 1024 < 10e9 &&
+      `The disk of Docker's own folder on ${host.address} has ${formatGigabytes(free * 1024)} free.`,
+  ),
+  why: 'Images need some GB, and without space containers cannot write outside of their data folders.',
+  fix: {
+    todo: 'Remove old images and container logs; big queries and refreshes of materialized views spill there too',
+    command: 'docker system df && docker image prune',
+  },
+});
+
+export const DOCKER_CONDITIONS: readonly Condition[] = [
+  DOCKER_WORKS,
+  {
+    name: 'Compose v2',
+    on: 'all',
+    before: 'anything',
+    refuses: 'E_DOCKER',
+    asks: null,
+    wrong: ({ host, machine: { docker } }) =>
+      docker.known
+        ? /^v?[01]\./.test(docker.value.compose) && `Compose on ${host.address} is ${docker.value.compose}.`
+        : null,
+    why: 'A deploy starts containers with Compose v2.',
+    fix: updateCompose,
+  },
+  conditionFromFacts({
+    name: 'Docker starts at boot',
+    on: 'all',
+    before: 'reboot',
+    refuses: null,
+    asks: { docker_restarts_at_boot: 'timeout 3 systemctl is-enabled docker 2>/dev/null' },
+    wrong: ({ docker_restarts_at_boot: seen }, { host }) =>
+      seen === '' ? null : seen !== 'enabled' && `Docker on ${host.address} does not start at boot (${seen}).`,
+    why: 'After a reboot, all nodes there stay down until somebody starts it.',
+    fix: safeFix('Let Docker start at boot', [commandChange('systemctl', 'enable', 'docker')]),
+  }),
+  conditionFromFacts({
+    name: 'containers outlive Docker',
+    on: 'nodes',
+    before: null,
+    refuses: null,
+    asks: { live_restore: `ask info --format '{{.LiveRestoreEnabled}}'` },
+    wrong: ({ live_restore: seen }, { host }) =>
+      seen === '' ? null : seen !== 'true' && `Containers on ${host.address} stop with Docker.`,
+    why: 'An update of Docker restarts all nodes there, and perhaps on all machines in the same minute.',
+    fixAsks: {
+      docker_conf: `if [ -e /etc/docker/daemon.json ]; then echo own; else echo none; fi`,
+      docker_swarm: `ask info --format '{{.Swarm.LocalNodeState}}'`,
+    },
+    fix: ({ answer }) => {
+      const { docker_conf: conf, docker_swarm: swarm } = answer?.machine ?? {};
+      const reload = commandChange('systemctl', 'reload', 'docker');
+      // In a swarm, Docker does not start with live-restore.
+      if (conf === 'none' && swarm === 'inactive')
+        return safeFix('Let containers go on while Docker restarts (live-restore)', [...LIVE_RESTORE, reload]);
+      return {
+        todo: 'Write `"live-restore": true` into /etc/docker/daemon.json',
+        command: shellCommandOfChanges([reload]),
+      };
+    },
+  }),
+  DOCKER_ALLOWS_ULIMITS,
+  {
+    name: 'images',
+    on: 'all',
+    before: null,
+    refuses: null,
+    asks: null,
+    wrong: ({ host, machine }) => {
+      const images = new Set(allServicesOf(host).map(({ image }) => image));
+      const absent = [...images].filter(image => (machine.images[image] ?? null) === null);
+      return absent.length > 0 && `Images are missing on ${host.address}: ${absent.join(', ')}.`;
+    },
+    why: 'A deploy pulls them, which takes some minutes.',
+    fix: ({ host }) => ({
+      todo: 'Pull them before, to save that time',
+      command: [...new Set(allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`))].join(' && '),
+    }),
+  },
+  DOCKER_HAS_SPACE,
+  conditionFromFacts({
+    name: 'programs that a deploy uses',
+    on: 'all',
+    before: 'start',
+    refuses: 'E_TOOLS',
+    asks: { missing_tools: 'missing' },
+    wrong: ({ missing_tools: missing }, { host }) =>
+      missing !== '' && `${host.address} has no ${missing.trim().split(' ').join(', no ')}.`,
+    why: 'A deploy runs these programs there.',
+    fix: examined =>
+      safeFix(
+        'Install coreutils, findutils, grep, sed, an awk, tar and util-linux',
+        installPackages(examined, 'coreutils', 'findutils', 'grep', 'sed', 'gawk', 'tar', 'util-linux'),
+      ),
+  }),
+];

@@ -1,0 +1,322 @@
+import { hostPort, isIpv6, isNameAddress, syntheticHostName } from '#compiler/contract/address.ts';
+import type { ClusterJson, CompiledHost, ToolKind } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../../base/error.ts';
+import { memoize } from '../world/memoize.ts';
+import { hasNoNodes, type Placements, placementsOf, portsOfHost } from '../world/placement.ts';
+import { virtualIpOf } from '../world/virtual-ip.ts';
+import {
+  type Condition,
+  type ConnectResult,
+  commandChange,
+  conditionFromFacts,
+  type Fix,
+  fixText,
+  type MachineChange,
+  type MachineEvidence,
+  manualFix,
+  safeFix,
+} from './condition.ts';
+import { resolvedAddresses } from './host-names.ts';
+import { addToEtcHosts, HOSTS_TEMPLATE_FACT } from './next-boot.ts';
+
+/** Advice for an SSH server that forwards no ports: a sentence without its full stop. */
+export const ALLOW_FORWARDING_HINT =
+  'Set `AllowTcpForwarding local` in its sshd_config, or in a `Match` block there, remove any PermitOpen that forbids it, and reload sshd';
+
+/** A connection that a node needs. */
+export interface Route {
+  readonly from: string;
+  readonly to: string;
+  readonly port: number;
+  /** StarRocks' name of the port. */
+  readonly name: string;
+}
+
+export const routesTo = <Name extends string>(
+  ports: Readonly<Record<Name, number>>,
+  from: string,
+  to: string,
+  names: readonly Name[],
+): Route[] => names.map(name => ({ from, to, port: ports[name], name }));
+
+/** Number of other machines that each machine tries to reach: a wrong firewall rule seldom affects only one pair. */
+const PEERS = 5;
+const TO_NODES = 60;
+
+/** Returns the next machines after this one, in a circle, so that others test every machine. */
+const nextPeers = (all: readonly CompiledHost[], address: string): CompiledHost[] => {
+  const at = all.findIndex(host => host.address === address);
+  return [...all.slice(at + 1), ...all.slice(0, Math.max(0, at))].slice(0, PEERS);
+};
+
+/**
+ * Returns the connections that FEs and BEs need. A blocked brpc_port leaves every row healthy, but makes queries fail.
+ * @param reached only machines that answered, because a connection to one that is off fails for another reason
+ */
+function nodeRoutes({ fe_ports }: ClusterJson, reached: readonly CompiledHost[]): Route[] {
+  const hosts = reached.filter(host => !hasNoNodes(host));
+  const frontends = hosts.filter(host => host.fe !== null);
+  const backends = hosts.filter(host => host.be.length > 0);
+  const toFrontends = hosts.flatMap(({ address, fe }) => {
+    const names = [
+      'query_port',
+      'rpc_port',
+      ...(fe === null ? [] : (['edit_log_port', 'http_port'] as const)),
+    ] as const;
+    return nextPeers(frontends, address).flatMap(to => routesTo(fe_ports, address, to.address, names));
+  });
+  const toBackends = frontends.slice(0, 1).flatMap(({ address: from }) => {
+    const instances = backends.flatMap(({ address, be }) => be.map(({ ports }) => ({ address, ports })));
+    return (['heartbeat_service_port', 'brpc_port', 'be_port'] as const)
+      .flatMap(name => instances.flatMap(({ address, ports }) => routesTo(ports, from, address, [name])))
+      .filter(({ to }) => to !== from)
+      .slice(0, TO_NODES);
+  });
+  const amongBackends = backends.flatMap(({ address: from }) =>
+    nextPeers(backends, from).flatMap(({ address, be }) =>
+      be.slice(0, 1).flatMap(({ ports }) => routesTo(ports, from, address, ['brpc_port'])),
+    ),
+  );
+  const all = [...toFrontends, ...toBackends, ...amongBackends];
+  return [...new Map(all.map(one => [`${one.from}>${hostPort(one.to, one.port)}`, one])).values()];
+}
+
+type RouteFinder = typeof nodeRoutes;
+
+/** Returns the connections from each machine with this tool to the others. */
+const fromTool =
+  (kind: ToolKind, find: (cluster: ClusterJson, places: Placements, from: string) => readonly Route[]): RouteFinder =>
+  (cluster, reached) => {
+    const places = placementsOf(reached);
+    const machines = places.tools.filter(({ service }) => service.kind === kind).map(({ host }) => host.address);
+    return machines.flatMap(from =>
+      find(cluster, places, from)
+        .filter(({ to }) => to !== from)
+        .slice(0, TO_NODES),
+    );
+  };
+
+/** Prometheus watches all FEs and BEs. */
+const scrapes = fromTool('prometheus', ({ fe_ports }, { frontends, backends }, from) => [
+  ...frontends.flatMap(({ host }) => routesTo(fe_ports, from, host.address, ['http_port'])),
+  ...backends.flatMap(({ host, service: { ports } }) => routesTo(ports, from, host.address, ['be_http_port'])),
+]);
+
+/** HAProxy sends clients to all FEs. */
+const sends = fromTool('haproxy', ({ fe_ports }, { frontends }, from) =>
+  frontends.flatMap(({ host }) => routesTo(fe_ports, from, host.address, ['query_port', 'http_port'])),
+);
+
+type Fleet = MachineEvidence['fleet'];
+
+/** Limits the routes to machines that answered and are not in maintenance: a machine that is off is silent anyway. */
+const between = (find: RouteFinder): ((fleet: Fleet) => readonly Route[]) =>
+  memoize(({ desired, machines }) =>
+    find(
+      desired,
+      desired.hosts.filter(host => !host.maintenance && machines.has(host.address)),
+    ),
+  );
+
+export const routesBetweenNodes = between(nodeRoutes);
+const scrapesBetween = between(scrapes);
+const sendsBetween = between(sends);
+
+/**
+ * Returns connections to the virtual IP, which must fail until a keepalived of the cluster has started with it. They
+ * include the SSH port, on which even a machine with a firewall answers.
+ */
+const toFreeAddress = memoize((fleet: Fleet): readonly Route[] => {
+  const moving = virtualIpOf(fleet.desired.hosts);
+  if (moving === null) return [];
+  if ([...fleet.machines.values()].some(({ keepalived }) => keepalived?.address === moving.address)) return [];
+  const ports = { port: moving.port, ssh: 22 };
+  return between(fromTool('keepalived', (_, __, from) => routesTo(ports, from, moving.address, ['port', 'ssh'])))(
+    fleet,
+  );
+});
+
+export const routesFromTools = (fleet: Fleet): readonly Route[] => [
+  ...scrapesBetween(fleet),
+  ...sendsBetween(fleet),
+  ...toFreeAddress(fleet),
+];
+
+/** A firewall or a route blocks the connection. A refused port is reachable: nothing listens there yet. */
+export const isBlockedConnection = (found: ConnectResult | undefined): boolean =>
+  found === 'timeout' || found === 'unreachable';
+
+export const describeBlockedRoute = ({ from, to, port, name }: Route): string =>
+  `${from} cannot reach ${hostPort(to, port)} (${name})`;
+
+/** One sentence for all connections from this machine that are blocked. */
+const blockedRoutesFrom =
+  (find: typeof routesBetweenNodes): Condition['wrong'] =>
+  ({ host, fleet, answer }) => {
+    if (answer === undefined) return null;
+    const shut = find(fleet).filter(
+      way => way.from === host.address && isBlockedConnection(answer.reach[hostPort(way.to, way.port)]),
+    );
+    const targets = shut.map(({ to, port, name }) => `${hostPort(to, port)} (${name})`).join(', ');
+    return targets !== '' && `${host.address} cannot reach ${targets}.`;
+  };
+
+export const OPEN_PORTS_FIX: Fix = {
+  todo: 'Open these ports between the machines, in their firewalls and in those of the network',
+  command: '',
+};
+
+export const REACHES_OTHER_MACHINES: Condition = {
+  name: 'reaches the other machines',
+  on: 'nodes',
+  before: 'start',
+  refuses: 'E_BLOCKED',
+  asks: {},
+  wrong: blockedRoutesFrom(routesBetweenNodes),
+  why: 'A firewall or a missing route blocks connections that the nodes need.',
+  fix: OPEN_PORTS_FIX,
+};
+
+const PROMETHEUS_REACHES_NODES: Condition = {
+  name: 'Prometheus reaches the nodes',
+  on: 'all',
+  before: 'change',
+  refuses: null,
+  asks: {},
+  wrong: blockedRoutesFrom(scrapesBetween),
+  why: 'Prometheus there will report these nodes as down.',
+  fix: OPEN_PORTS_FIX,
+};
+
+const HAPROXY_REACHES_FRONTENDS: Condition = {
+  name: 'HAProxy reaches the FEs',
+  on: 'all',
+  before: 'change',
+  refuses: null,
+  asks: {},
+  wrong: blockedRoutesFrom(sendsBetween),
+  why: 'HAProxy there sends no client to them.',
+  fix: OPEN_PORTS_FIX,
+};
+
+const VIRTUAL_IP_IS_FREE: Condition = {
+  name: 'address of clients is free',
+  on: 'all',
+  before: 'change',
+  refuses: 'E_ADDRESS_TAKEN',
+  asks: {},
+  wrong: ({ host, fleet, answer }) => {
+    if (answer === undefined) return null;
+    const answered = toFreeAddress(fleet).find(
+      ({ from, to, port }) =>
+        from === host.address && ['open', 'refused'].includes(answer.reach[hostPort(to, port)] ?? ''),
+    );
+    return (
+      answered !== undefined && `${host.address} gets an answer from ${answered.to}, so a machine has that address.`
+    );
+  },
+  why: 'keepalived would take it away from that machine.',
+  fix: { todo: 'Write an address that no machine has into `clients.address`', command: '' },
+};
+
+/** Opens the ports of this machine to the other machines of the cluster, and to nobody else. */
+function openPorts(examined: MachineEvidence): MachineChange[] {
+  const { host, fleet, answer } = examined;
+  const ports = portsOfHost(host);
+  const names = fleet.desired.hosts.map(({ address }) => address).filter(address => address !== host.address);
+  const others = resolvedAddresses(names, examined) ?? [];
+  if (answer?.machine['firewall']?.includes('ufw'))
+    return others.map(from =>
+      commandChange('ufw', 'allow', 'proto', 'tcp', 'from', from, 'to', 'any', 'port', ports.join(',')),
+    );
+  return others.flatMap(from => {
+    const family = isIpv6(from) ? 'ipv6' : 'ipv4';
+    const rules = ports.map(
+      port => `--add-rich-rule=rule family=${family} source address=${from} port port=${port} protocol=tcp accept`,
+    );
+    // A reload would drop the runtime-only rules of other programs.
+    return [commandChange('firewall-cmd', ...rules), commandChange('firewall-cmd', '--permanent', ...rules)];
+  });
+}
+
+const forwardsNothing = (address: string): string => `The SSH server of ${address} forwards no ports.`;
+
+export const SSH_FORWARDING_FIX = {
+  todo: ALLOW_FORWARDING_HINT,
+  command:
+    "echo 'AllowTcpForwarding local' | sudo tee /etc/ssh/sshd_config.d/00-starrocks-ha.conf && sudo systemctl reload ssh || sudo systemctl reload sshd",
+};
+
+export const SSH_FORWARDS_PORTS: Condition = {
+  name: 'SSH server forwards ports',
+  on: 'all',
+  before: 'anything',
+  refuses: 'E_SSH_CHANNEL',
+  // The runner tests the forwarding itself, and supplies the fact `forwards`.
+  asks: {},
+  wrong: ({ host, answer }) => {
+    const seen = answer?.machine['forwards'] ?? '?';
+    return seen === '?' ? null : seen === 'no' && forwardsNothing(host.address);
+  },
+  why: 'This tool reaches StarRocks through such ports.',
+  fix: SSH_FORWARDING_FIX,
+};
+
+/** Returns the error for a run that notices the missing forwarding only when it needs a port. */
+export const noForwardingError = (address: string): DeployError =>
+  new DeployError({
+    code: 'E_SSH_CHANNEL',
+    host: address,
+    step: 'connect',
+    message: `${forwardsNothing(address)} ${SSH_FORWARDS_PORTS.why}`,
+    hint: fixText(SSH_FORWARDING_FIX),
+  });
+
+export const REVERSE_LOOKUP_ANSWERS = conditionFromFacts({
+  name: 'reverse look-up of its own address',
+  on: 'fe',
+  before: 'start',
+  refuses: null,
+  asks: { reverse_lookup: 'found "reverse $1 -"; echo "$answer"' },
+  wrong: ({ reverse_lookup: seen }, { host }) =>
+    // In a cluster with host names, the start script writes the name itself.
+    seen === 'hangs' &&
+    !isNameAddress(host.address) &&
+    `A look-up of the name of ${host.address} there does not answer within 4 s.`,
+  why: 'An FE looks up the name of its own address when it starts, and waits minutes for the answer.',
+  fixAsks: HOSTS_TEMPLATE_FACT,
+  fix: examined =>
+    safeFix(
+      'Add the address with a name to /etc/hosts on that machine, or fix its resolver',
+      addToEtcHosts(examined, [`${examined.host.address} ${syntheticHostName(examined.host.address)}`]),
+    ),
+});
+
+/** Name of a fact that the other machines supply: `yes` if one of them cannot reach this one, `no` if all can. */
+export const SHUT_OUT_FACT = 'shut_out';
+
+export const NETWORK_CONDITIONS: readonly Condition[] = [
+  SSH_FORWARDS_PORTS,
+  REVERSE_LOOKUP_ANSWERS,
+  REACHES_OTHER_MACHINES,
+  PROMETHEUS_REACHES_NODES,
+  HAPROXY_REACHES_FRONTENDS,
+  VIRTUAL_IP_IS_FREE,
+  conditionFromFacts({
+    name: 'firewall',
+    on: 'all',
+    before: null,
+    refuses: null,
+    asks: {
+      firewall:
+        'for one in firewalld ufw; do timeout 3 systemctl is-active --quiet "$one" 2>/dev/null && printf "%s " "$one"; done',
+    },
+    wrong: ({ firewall: seen }, { host, answer }) =>
+      seen !== '' && answer?.machine[SHUT_OUT_FACT] !== 'no' && `${seen.trim()} runs on ${host.address}.`,
+    why: 'It may block connections that nodes need.',
+    fix: examined => {
+      const fix = safeFix('Open the ports of the cluster to its machines, in the firewall', openPorts(examined));
+      return examined.answer?.machine[SHUT_OUT_FACT] === 'yes' ? fix : manualFix(fix);
+    },
+  }),
+];

@@ -1,0 +1,237 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../../base/error.ts';
+import { readmitWaveAfter } from '../rules/blacklist.ts';
+import { STOP_WITHOUT_DATA_TITLE } from '../rules/lost-disks.ts';
+import { withoutBlockedMachines } from '../rules/refusals.ts';
+import { restartNextBackends } from '../rules/rolling-restart.ts';
+import { needsCanaryBackend, restartWithNewRelease } from '../rules/upgrade.ts';
+import { waitsForDrainedMemory } from '../rules/without-restart.ts';
+import { afterHeartbeats, afterWait, withHealthyContainers } from '../world/cluster-model.ts';
+import {
+  type BeNode,
+  buildView,
+  type ClusterView,
+  initialRunMemory,
+  isNodeUp,
+  needsNewDefinition,
+  type RunRequest,
+} from '../world/cluster-view.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
+import { afterOperation, afterOperations, type Operation } from '../world/operation.ts';
+import { allServicesOf } from '../world/placement.ts';
+import { asFailure, failuresAmong, type PlannerDecision, type PostponedChange, type Step } from '../world/step.ts';
+import { type BackendRow, type Known, known, nodeKey, type ObservedMachine, type World } from '../world/world.ts';
+import { planDigest } from './approval.ts';
+import { decideNext } from './next.ts';
+
+export interface Wave {
+  readonly title: string;
+  readonly steps: readonly Step[];
+  /** The world at the start of the wave, if all earlier waves succeed. */
+  readonly meets: World;
+  /** The wave follows a drain, which may take days. This run ends before it, and a later run does it. */
+  readonly later?: boolean;
+}
+
+/** Everything that a run would do if every operation succeeded. */
+export interface Plan {
+  readonly waves: readonly Wave[];
+  /** Reasons why the plan cannot run, or cannot finish; [] if it can. */
+  readonly problems: readonly Problem[];
+  /** Changes that are left for a later run, each with the reason and with what would allow it. */
+  readonly waiting: readonly PostponedChange[];
+  /** Digest of what people approve: the compiled files, and each service's action and new digest. */
+  readonly digest: string;
+  /** The run waits for a drain, which may take days. */
+  readonly draining: boolean;
+  /** The run waits for a node or a leader that may recover without help. Even a run without steps waits for it. */
+  readonly waits: boolean;
+  /** The world after the last wave. */
+  readonly end: World;
+  /** Hosts that a step touches, in the order of cluster.json. */
+  readonly hosts: readonly string[];
+}
+
+/** A plan with more waves per machine and service than this never ends: the planner repeats itself. */
+const MAX_WAVES_EACH = 8;
+
+/** Returns everything that a run would do from this world; throws if the planner repeats itself. */
+export function makePlan(desired: ClusterJson, world: World, request: RunRequest): Plan {
+  const { problems, waiting, open, draining, waits, ...unfolded } = withUrgentStop(
+    simulateRun(desired, world, request),
+  );
+  // If every change that needs the uploads is postponed, the uploads are useless.
+  const isIdle = waiting.length > 0 && !open && unfolded.waves.every(isPreparation);
+  const { waves, end } = isIdle ? { waves: [], end: world } : unfolded;
+  const touched = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
+  // The plan cannot see past a wait that only the live cluster can end, so the run may touch any reachable machine.
+  const broken = new Set(failuresAmong(waiting).map(({ host }) => host));
+  const may = (address: string) =>
+    touched.has(address) || (open && world.hosts[address]?.known === true && !broken.has(address));
+  const leaving = world.leaving.map(host => host.address);
+  const hosts = [...new Set([...desired.hosts.map(host => host.address), ...leaving])].filter(may);
+  return { waves, problems, waiting, digest: planDigest(desired, waves), draining, waits, end, hosts };
+}
+
+type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean };
+
+/** Turns refusals into failures at the end of the run if the plan stops a BE without data: that stop must happen. */
+const withUrgentStop = (plan: SimulatedRun): SimulatedRun =>
+  plan.waves.some(({ title }) => title === STOP_WITHOUT_DATA_TITLE)
+    ? { ...plan, problems: [], waiting: [...plan.waiting, ...plan.problems.map(asFailure)] }
+    : plan;
+
+const isPreparation = ({ steps }: Wave): boolean => steps.every(({ action }) => action === 'prepare');
+
+/** Returns the waves and the world after them. `open`: they end at a wait that only the live cluster can end. */
+export function simulateRun(desired: ClusterJson, world: World, request: RunRequest): SimulatedRun {
+  const waves: Wave[] = [];
+  const memory = initialRunMemory(world);
+  let problems: readonly Problem[] = [];
+  let waiting: readonly PostponedChange[] = [];
+  let open = false;
+  let draining = false;
+  let waits = false;
+  let at = world;
+  const hosts = [...desired.hosts, ...world.leaving];
+  const limit = MAX_WAVES_EACH * (hosts.length + hosts.flatMap(allServicesOf).length);
+  for (;;) {
+    const v = buildView({ desired, world: at, request, memory });
+    const decision = decideNext(v);
+    if (decision.kind === 'done') {
+      waiting = decision.waiting ?? [];
+      break;
+    }
+    if (decision.kind === 'blocked') {
+      problems = decision.problems;
+      break;
+    }
+    if (decision.kind === 'wait') {
+      if (decision.days === true) draining = true;
+      else waits = true;
+      const settled = afterWait(desired, at);
+      // If the model cannot end this wait by itself, the plan ends here and the live run waits.
+      open = JSON.stringify(settled) === JSON.stringify(at);
+      if (open) {
+        waiting = decision.waiting ?? [];
+        break;
+      }
+      at = settled;
+      continue;
+    }
+    // The run waits for a drain only after its optional waves, so those are not left to a later run.
+    const later = draining && decision.optional !== true;
+    const all = planBackendRollout(withoutBlockedMachines(v), decision);
+    for (const { title, steps, meets } of all?.waves ?? [{ ...decision, meets: at }])
+      waves.push({ title, steps, meets, ...(later ? { later } : {}) });
+    draining ||= decision.steps.some(step => step.action === 'drain');
+    if (waves.length > limit) throw new Error(`the plan does not end: ${decision.title}`);
+    const operations = decision.steps.flatMap(step => step.operations);
+    at = all?.end ?? afterOperations(operations, desired, at, memory);
+  }
+  return { waves, problems, waiting, open, draining, waits, end: at };
+}
+
+type WaveDecision = Extract<PlannerDecision, { kind: 'wave' }>;
+
+/** Waves with the worlds at their start, and the world after the last one. */
+interface Rollout {
+  readonly waves: readonly (WaveDecision & { readonly meets: World })[];
+  readonly end: World;
+}
+
+/**
+ * Returns this wave and all that follow until every BE has its new definition; null if they must be decided one by one.
+ * While all these BEs work, no wave affects the next one, so one view serves hundreds of waves.
+ */
+function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null {
+  const differ = v.backends.filter(needsNewDefinition);
+  if (v.request.intent !== 'converge' || needsCanaryBackend(v)) return null;
+  if (differ.some(node => pendingDataMoves(node.service, node.machine).length > 0 || waitsForDrainedMemory(v, node)))
+    return null;
+  // The drain of a BE that stays is cancelled once it has its new definition.
+  if (!differ.every(node => isNodeUp(node, v.memory) && node.row?.system_decommissioned === false)) return null;
+  if (!isDeepStrictEqual(restartNextBackends(v, differ, restartWithNewRelease(v)), first)) return null;
+  const decisions = decisionsOver(v, differ);
+  if (decisions === null) return null;
+  const actions = new Set(decisions.flatMap(({ steps }) => steps.map(step => step.action)));
+  // Mixed actions mean that a release change may reverse its direction midway.
+  if (actions.size - Number(actions.has('readmit')) > 1) return null;
+  const hosts = [v.world.hosts];
+  for (const decision of decisions) hosts.push(hostsAfter(decision, v, hosts.at(-1) ?? {}));
+  const end = afterHeartbeats(v.desired, { ...v.world, hosts: hosts.at(-1) ?? {} });
+  if (!isOnlyAbout(differ, v.world, end)) return null;
+  let at = v.world;
+  const waves = decisions.map((decision, index) => {
+    const meets = at;
+    at = { ...at, hosts: hosts[index + 1] ?? {}, cluster: rowsAfter(decision, v, at, end) };
+    at = statementsOf(decision).reduce((world, statement) => afterOperation(statement, v.desired, world), at);
+    return { ...decision, meets };
+  });
+  return { waves, end };
+}
+
+function decisionsOver(v: ClusterView, differ: readonly BeNode[]): readonly WaveDecision[] | null {
+  const roll = restartWithNewRelease(v);
+  const decisions: WaveDecision[] = [];
+  for (let left = differ; left.length > 0; ) {
+    const decision = restartNextBackends(v, left, roll);
+    if (decision?.kind !== 'wave') return null;
+    decisions.push(decision);
+    const done = keysOf(decision);
+    const readmission = readmitWaveAfter(decision.steps, left);
+    if (readmission?.kind === 'wave') decisions.push(readmission);
+    left = left.filter(node => !done.has(node.key));
+  }
+  return decisions;
+}
+
+const statementsOf = ({ steps }: WaveDecision): Operation[] =>
+  steps.flatMap(step => step.operations).filter(({ kind }) => kind === 'sql');
+
+const keysOf = ({ steps }: WaveDecision): ReadonlySet<string> =>
+  new Set(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));
+
+/** Whether only these BEs and their machines differ between the two worlds. */
+function isOnlyAbout(nodes: readonly BeNode[], before: World, end: World): boolean {
+  const rows = new Set(nodes.map(node => node.row));
+  const hosts = new Set(nodes.map(node => node.host.address));
+  return (
+    isDeepStrictEqual(withoutBackends(before), withoutBackends(end)) &&
+    rowsOf(before).every((row, at) => row === rowsOf(end)[at] || rows.has(row)) &&
+    Object.keys(end.hosts).every(address => before.hosts[address] === end.hosts[address] || hosts.has(address))
+  );
+}
+
+const rowsOf = ({ cluster }: World): readonly BackendRow[] => (cluster.known ? cluster.value.backends : []);
+
+const withoutBackends = (world: World) => ({
+  ...world,
+  hosts: null,
+  cluster: world.cluster.known ? { ...world.cluster.value, backends: null } : null,
+});
+
+/** Returns the machines after this wave, whose BEs answer again. */
+function hostsAfter({ steps }: WaveDecision, { desired, world }: ClusterView, before: World['hosts']): World['hosts'] {
+  const hosts = { ...before };
+  for (const { host, operations } of steps) {
+    const address = host ?? '';
+    for (const operation of operations) {
+      // Given all machines, `afterOperation` would copy their whole record.
+      const alone = { ...world, hosts: { [address]: hosts[address] as Known<ObservedMachine> } };
+      const machine = afterOperation(operation, desired, alone).hosts[address];
+      if (machine?.known === true) hosts[address] = known(withHealthyContainers(machine.value, address, world.answers));
+    }
+  }
+  return hosts;
+}
+
+/** Returns the rows after this wave: each of its BEs gets its row from the end of the rollout. */
+function rowsAfter(decision: WaveDecision, v: ClusterView, { cluster }: World, end: World): World['cluster'] {
+  if (!cluster.known) return cluster;
+  const keys = keysOf(decision);
+  const done = new Set(v.backends.filter(node => keys.has(node.key)).map(node => node.row));
+  const backends = cluster.value.backends.map((row, at) => (done.has(row) ? (rowsOf(end)[at] ?? row) : row));
+  return known({ ...cluster.value, backends });
+}

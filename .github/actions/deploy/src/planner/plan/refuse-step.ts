@@ -1,0 +1,43 @@
+import type { Problem } from '../../base/error.ts';
+import type { ClusterView } from '../world/cluster-view.ts';
+import { whyAnyGateFails } from '../world/gates.ts';
+import { type Step, stepTitle } from '../world/step.ts';
+
+/**
+ * The last check before a step starts: the cluster may have changed since the plan was made.
+ * @param v built from the world that was read right before the wave
+ * @param locked addresses of the hosts whose lock this run holds
+ * @returns why the step must not start; null: it may
+ */
+export function whyStepMustNotStart(step: Step, v: ClusterView, locked: ReadonlySet<string>): Problem | null {
+  const title = stepTitle(step);
+  const refuse = (code: Problem['code'], message: string, hint: string): Problem => ({
+    code,
+    host: step.host,
+    step: title,
+    message,
+    hint,
+  });
+  const reason = whyAnyGateFails(step.gates, v);
+  if (reason !== null)
+    return refuse(
+      'E_GATE',
+      `The step "${title}" was not started: ${reason}.`,
+      'The cluster changed during this run. Deploy again.',
+    );
+  if (step.outage !== null && !v.desired.allow_outage)
+    return refuse(
+      'E_OUTAGE',
+      `${title} causes an outage of ${step.outage}.`,
+      'Set `allow_outage: true` in cluster.yaml if that is acceptable now.',
+    );
+  // The row of a node whose machine is gone is dropped by SQL alone, which needs no lock there.
+  const touches = step.operations.some(operation => operation.kind !== 'sql');
+  if (touches && step.host !== null && !locked.has(step.host))
+    return refuse(
+      'E_PLAN_CHANGED',
+      `This run now has to ${title}, but it does not hold the lock of that machine.`,
+      'Deploy again: the next run makes a new plan.',
+    );
+  return null;
+}

@@ -1,0 +1,383 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { afterHeartbeats } from '../world/cluster-model.ts';
+import { majority, maxBackendsDown } from '../world/gates.ts';
+import { isTimedOutAnswer, missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
+import { afterOperation, type Operation, serviceStoppedBy } from '../world/operation.ts';
+import { isTool, placementsOf } from '../world/placement.ts';
+import { type Step, stepTitle } from '../world/step.ts';
+import {
+  type BackendRow,
+  type FeData,
+  type FrontendRow,
+  hasMetadataOfDroppedFe,
+  isBackendAt,
+  machineAt,
+  nodeKey,
+  type World,
+} from '../world/world.ts';
+import type { GroundTruth } from './fault.ts';
+import {
+  blacklistViolations,
+  earlyRenameViolations,
+  incompleteCopyViolations,
+  isBlacklisted,
+  liveChangeViolations,
+  nodesBlacklistedBy,
+  unmountedDiskViolations,
+} from './operation-invariants.ts';
+import { releaseOrderViolations } from './release-invariants.ts';
+
+/** Returns one sentence for each rule that this wave would break; [] if it is safe. The rules hold in every world. */
+export function invariantViolations(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+  const taken = desired.allow_outage ? steps.filter(step => step.outage === null) : steps;
+  return [
+    ...quorumLost(desired, truth, taken),
+    ...replicasLost(desired, truth, taken),
+    ...computeLost(desired, truth, taken),
+    ...joinTogether(desired, truth, steps),
+    ...(operationsOf(steps).filter(({ kind }) => kind === 'forgetDisks').length > 1
+      ? ['two BEs give up their data at the same time']
+      : []),
+    ...steps.flatMap(step => stepViolations(desired, truth, step)),
+    ...releaseOrderViolations(desired, truth, steps),
+  ];
+}
+
+const operationsOf = (steps: readonly Step[]): Operation[] => steps.flatMap(step => [...step.operations]);
+
+/** Running nodes that these operations stop or blacklist, even if only for a moment. */
+function nodesTakenDown(desired: ClusterJson, { world }: GroundTruth, operations: readonly Operation[]): Set<string> {
+  return new Set(
+    operations.flatMap(operation => {
+      if (operation.kind === 'reboot' || operation.kind === 'runCommand') return runningOn(world, operation.host);
+      const node = serviceStoppedBy(operation);
+      if (node === null) return nodesBlacklistedBy(desired, world, operation);
+      const { host, service } = node;
+      const answer = world.hosts[host];
+      const runs =
+        answer?.known === true &&
+        answer.value.containers.some(one => one.service === service && one.state === 'running');
+      return runs ? [nodeKey(host, service)] : [];
+    }),
+  );
+}
+
+/** Returns the running nodes on a machine. A reboot ends them, and so may a person's command that updates Docker. */
+function runningOn(world: World, host: string): string[] {
+  const answer = world.hosts[host];
+  const containers = answer?.known === true ? answer.value.containers : [];
+  return containers
+    .filter(one => one.state === 'running' && !isTool(one.service))
+    .map(one => nodeKey(host, one.service));
+}
+
+/** A node works unless it is silent, the leader shows it dead, or the leader hears only from the others. */
+function works({ world }: GroundTruth, key: string, row: FrontendRow | BackendRow, newest: string | null): boolean {
+  const answer = world.answers[key];
+  const isSilent = isTimedOutAnswer(answer) || (answer?.known === true && !answer.value);
+  return row.alive && !missesHeartbeats(row, newest) && !isSilent;
+}
+
+const votes = (row: FrontendRow): boolean => row.role !== 'OBSERVER' && row.last_heartbeat !== null;
+
+/** Addresses of followers that these operations drop, and then stop at once. */
+const droppedFirst = (operations: readonly Operation[]): ReadonlySet<string> =>
+  new Set(
+    operations.flatMap((operation, at) => {
+      if (operation.kind !== 'sql' || operation.statement.kind !== 'dropFollower') return [];
+      const { host } = operation.statement;
+      const next = operations[at + 1];
+      return next?.kind === 'stop' && next.host === host && next.service === 'starrocks-fe' ? [host] : [];
+    }),
+  );
+
+function quorumLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+  const { cluster } = truth.world;
+  if (!cluster.known) return [];
+  const dropped = droppedFirst(operationsOf(steps));
+  const voters = cluster.value.frontends.filter(row => votes(row) && !dropped.has(row.host));
+  const newest = newestHeartbeat(cluster.value.frontends);
+  const up = voters.filter(row => row.join && works(truth, nodeKey(row.host, 'starrocks-fe'), row, newest));
+  const operations = operationsOf(steps);
+  const stops = nodesTakenDown(desired, truth, operations);
+  const left = up.filter(row => !stops.has(nodeKey(row.host, 'starrocks-fe'))).length;
+  const needed = majority(voters.length);
+  if (left === up.length || up.length < needed || left >= needed) return [];
+  return [`the majority of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
+}
+
+/**
+ * In a cluster that holds data, followers join one after the other. An FE with empty metadata registers itself if root has
+ * no password.
+ */
+function joinTogether(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+  const { cluster, hosts } = truth.world;
+  if (!cluster.known) return [];
+  const { frontends, backends, tablets, root_open } = cluster.value;
+  if (tablets === 0 && backends.every(row => row.tablet_num === 0)) return [];
+  const alone = desired.password_env === null || root_open;
+  const declared = new Map(desired.hosts.map(host => [host.address, host.fe?.role]));
+  const added = new Set(
+    operationsOf(steps).flatMap(operation => {
+      if (operation.kind === 'sql') return operation.statement.kind === 'addFollower' ? [operation.statement.host] : [];
+      const starts = operation.kind === 'activate' || operation.kind === 'restart';
+      if (!alone || !starts || operation.service !== 'starrocks-fe') return [];
+      const answer = hosts[operation.host];
+      const isEmpty = answer?.known === true && answer.value.fe.meta === 'empty';
+      return isEmpty && declared.get(operation.host) === 'follower' ? [operation.host] : [];
+    }),
+  );
+  for (const { host } of frontends) added.delete(host);
+  const coming = frontends.filter(row => {
+    const answer = hosts[row.host];
+    if (row.role === 'OBSERVER' || row.last_heartbeat !== null) return false;
+    if (answer?.known !== true || hasMetadataOfDroppedFe(answer.value.fe, row)) return false;
+    const container = answer.value.containers.find(one => one.service === 'starrocks-fe');
+    return container?.state === 'running' || container?.state === 'restarting';
+  });
+  const joining = added.size + coming.length;
+  return added.size > 0 && joining > 1 ? [`${joining} followers join at the same time`] : [];
+}
+
+function replicasLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+  const { cluster } = truth.world;
+  if (!cluster.known) return [];
+  const stops = nodesTakenDown(desired, truth, operationsOf(steps));
+  const holding = groupBy(
+    cluster.value.backends.filter(row => row.computes !== true && (!row.system_decommissioned || row.tablet_num !== 0)),
+    row => row.host,
+  );
+  const places = [desired.hosts, truth.world.leaving].flatMap(hosts => placementsOf(hosts).backends);
+  const declared = places.flatMap(({ key, host, service }) => {
+    const port = service.ports.heartbeat_service_port;
+    const row = holding.get(host.address)?.find(one => one.heartbeat_port === port);
+    const lacksData = machineAt(truth.world.hosts, host.address)?.be[service.name]?.lost !== undefined;
+    return row === undefined ? [] : [{ key, location: host.location, row, lacksData }];
+  });
+  const newest = newestHeartbeat(cluster.value.backends);
+  const hit = declared.filter(({ key, row }) => stops.has(key) && works(truth, key, row, newest));
+  if (hit.length === 0) return [];
+  const down = declared.filter(
+    ({ key, row, lacksData }) =>
+      !works(truth, key, row, newest) || ((lacksData || isBlacklisted(truth.world, row)) && !stops.has(key)),
+  ).length;
+  const allowed = maxBackendsDown(desired.default_replication_num);
+  const locations = new Set(hit.map(({ location }) => location));
+  const torn = cluster.value.unhealthy_tablets ?? 0;
+  const before = truth.unhealthy_before ?? torn;
+  return [
+    ...(torn > before ? [`replicas are lost: ${torn} tablets are not whole, ${before} were before`] : []),
+    ...(down + hit.length > allowed
+      ? [`replicas are lost: ${down + hit.length} BEs would be away, and replication allows ${allowed}`]
+      : []),
+    ...(locations.size > 1 ? [`replicas are lost: BEs of ${locations.size} locations would be away together`] : []),
+  ];
+}
+
+/** On object storage, nobody reads the data while no compute node is up. */
+function computeLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+  const { cluster } = truth.world;
+  if (!cluster.known || desired.shared_data === undefined) return [];
+  const stops = nodesTakenDown(desired, truth, operationsOf(steps));
+  const newest = newestHeartbeat(cluster.value.backends);
+  const working = placementsOf(desired.hosts).backends.filter(({ key, host, service }) => {
+    const port = service.ports.heartbeat_service_port;
+    const row = cluster.value.backends.find(one => isBackendAt(one, { host: host.address, port }));
+    return row?.computes === true && works(truth, key, row, newest) && !isBlacklisted(truth.world, row);
+  });
+  return working.length > 0 && working.every(({ key }) => stops.has(key)) ? ['no compute node is left'] : [];
+}
+
+/** Checks each operation in the world that the earlier operations of its step have left. */
+function stepViolations(desired: ClusterJson, truth: GroundTruth, step: Step): string[] {
+  let world = truth.world;
+  return step.operations.flatMap((operation, at) => {
+    const wrong = [
+      ...(operation.kind === 'settle'
+        ? liveChangeViolations(desired, world, operation, step.operations.slice(0, at))
+        : []),
+      ...blacklistViolations(desired, world, operation),
+      ...wrongOperation(desired, { ...truth, world }, operation),
+      ...(operation.kind === 'sql' ? wrongStatement(desired, { ...truth, world }, operation, step) : []),
+      ...joinCutOff(desired, truth, operation),
+    ];
+    world = afterOperation(operation, desired, world);
+    return wrong.map(what => `${stepTitle(step)}: ${what}`);
+  });
+}
+
+function wrongOperation(desired: ClusterJson, truth: GroundTruth, operation: Operation): string[] {
+  switch (operation.kind) {
+    case 'activate':
+    case 'restart':
+      return [
+        ...(operation.service === 'starrocks-fe' ? wrongStart(desired, truth, operation.host) : []),
+        ...(operation.kind === 'activate' ? incompleteCopyViolations(desired, truth, operation) : []),
+        ...(operation.kind === 'activate' ? unmountedDiskViolations(desired, truth, operation) : []),
+      ];
+    case 'copyData':
+    case 'moveData':
+      return unmountedDiskViolations(desired, truth, operation);
+    case 'leaveData':
+      return earlyRenameViolations(truth, operation);
+    case 'asideMetadata':
+      return metadataLost(truth, operation.host);
+    case 'forgetDisks':
+      return dataGivenUp(desired, truth, operation);
+    case 'reboot':
+      return wrongReboot(truth, operation.host);
+    default:
+      return [];
+  }
+}
+
+function wrongReboot({ world }: GroundTruth, host: string): string[] {
+  const answer = world.hosts[host];
+  const due = answer?.known === true && answer.value.reboot === 'due';
+  return [
+    ...(due ? [] : ['a machine reboots that is not due, or has rebooted already']),
+    ...(runningOn(world, host).length > 0 ? ['a reboot cuts off a node that runs'] : []),
+  ];
+}
+
+function wrongStart(desired: ClusterJson, { world, away }: GroundTruth, host: string): string[] {
+  const answer = world.hosts[host];
+  const fe = answer?.known === true ? answer.value.fe : undefined;
+  const cluster = world.cluster.known ? world.cluster.value : null;
+  if (fe?.meta === 'whole') {
+    const dropped = cluster?.frontends.every(row => row.host !== host || hasMetadataOfDroppedFe(fe, row));
+    return dropped ? ['an FE starts with metadata of a name that the cluster has dropped'] : [];
+  }
+  // The machines' records count too: a former member that lost its metadata is not a new FE.
+  const all = [
+    ...Object.values(world.hosts).flatMap(one => (one.known ? [one.value.fe] : [])),
+    ...Object.values(away).map(machine => machine.fe),
+  ];
+  const founded = cluster !== null || all.some(one => one.meta === 'whole' || one.state.member !== null);
+  const alone = (fe?.state.peers ?? []).length === 0 && host === desired.master_host;
+  return founded && alone ? ['an FE with empty metadata and nobody to join founds a second cluster'] : [];
+}
+
+/** Checks the world before the step, because the step itself stops the FE that is still joining. */
+function joinCutOff(desired: ClusterJson, { world }: GroundTruth, operation: Operation): string[] {
+  if (operation.kind !== 'asideMetadata') return [];
+  if (desired.hosts.every(host => host.address !== operation.host || host.fe === null)) return [];
+  const answer = world.hosts[operation.host];
+  const answers = world.answers[nodeKey(operation.host, 'starrocks-fe')];
+  if (answer?.known !== true || (answers?.known === true && answers.value)) return [];
+  const { containers, fe } = answer.value;
+  const runs = containers.some(one => one.service === 'starrocks-fe' && one.state === 'running');
+  const arrives = fe.meta === 'partial' || fe.state.joining || fe.state.founding;
+  return runs && arrives && !fe.state.refused ? ['an FE that joins just now would be cut off'] : [];
+}
+
+/** The followers that keep their metadata must be a majority of all voters, or committed changes are lost. */
+function metadataLost({ world, away }: GroundTruth, host: string): string[] {
+  const own = world.hosts[host];
+  if (!world.cluster.known) {
+    const whole = own?.known === true && own.value.fe.meta === 'whole';
+    return whole ? ['metadata is moved aside while no leader says whose it is'] : [];
+  }
+  const voters = world.cluster.value.frontends.filter(votes);
+  if (!voters.some(row => row.host === host)) return [];
+  const lost = (row: FrontendRow, fe: FeData | undefined): boolean =>
+    fe?.meta !== 'whole' || hasMetadataOfDroppedFe(fe, row);
+  // This FE has no usable metadata that could get lost.
+  if (own?.known === true && voters.every(row => row.host !== host || lost(row, own.value.fe))) return [];
+  const intact = voters.filter(row => {
+    if (row.host === host) return false;
+    const answer = world.hosts[row.host];
+    const machine = answer?.known === true ? answer.value : away[row.host];
+    return !lost(row, machine?.fe);
+  });
+  return intact.length >= majority(voters.length)
+    ? []
+    : [`${intact.length} of ${voters.length} followers would keep their metadata`];
+}
+
+/** Other BEs must have the tablets of the empty folders, unless a person says that the data is lost anyway. */
+function dataGivenUp(
+  desired: ClusterJson,
+  { world }: GroundTruth,
+  { host, service, folders }: Extract<Operation, { kind: 'forgetDisks' }>,
+): string[] {
+  const answer = world.hosts[host];
+  const data = answer?.known === true ? answer.value.be[service] : undefined;
+  if (data?.lost?.some(one => one.unmounted && folders.includes(one.path)) === true) {
+    return ['a disk that is only not mounted is given up'];
+  }
+  if (desired.hosts.some(one => one.address === host && one.disks_lost === true)) return [];
+  if (data?.storage === 'empty') return ['a BE gives up all its data, and nobody has said that it is lost'];
+  if (!world.cluster.known) return ['data is given up while no leader says who else has it'];
+  const { backends, scarce_without } = world.cluster.value;
+  const newest = newestHeartbeat(backends);
+  const places = [desired.hosts, world.leaving].flatMap(hosts => placementsOf(hosts).backends);
+  const keyOf = (row: BackendRow) =>
+    places.find(one => one.host.address === row.host && one.service.ports.heartbeat_service_port === row.heartbeat_port)
+      ?.key ?? '';
+  const own = backends.find(row => keyOf(row) === nodeKey(host, service));
+  const sick = backends.some(
+    row =>
+      row !== own &&
+      row.computes !== true &&
+      !(row.system_decommissioned && row.tablet_num === 0) &&
+      !works({ world, away: {} }, keyOf(row), row, newest),
+  );
+  if (sick) return ['data is given up while another BE is away'];
+  return own === undefined || scarce_without?.[own.id] === 0 ? [] : ['data is given up that other BEs may not have'];
+}
+
+function wrongStatement(
+  desired: ClusterJson,
+  truth: GroundTruth,
+  operation: Extract<Operation, { kind: 'sql' }>,
+  step: Step,
+): string[] {
+  const { statement } = operation;
+  const { cluster } = truth.world;
+  if (!cluster.known || !('host' in statement)) return [];
+  const { frontends, backends } = cluster.value;
+  switch (statement.kind) {
+    case 'dropFollower':
+    case 'dropObserver': {
+      const now = afterHeartbeats(desired, truth.world);
+      const rows = now.cluster.known ? now.cluster.value.frontends : frontends;
+      const row = rows.find(one => one.host === statement.host);
+      const others = rows.filter(one => one !== row && votes(one));
+      const up = others.filter(one => one.alive && one.join).length;
+      // With only two followers, the drop needs the vote of the FE that is dropped.
+      const mustRun = others.length === 1 && droppedFirst(step.operations).has(statement.host);
+      return [
+        ...(mustRun && row?.role === 'LEADER' ? ['the leader is dropped'] : []),
+        ...(row?.alive === true && truth.away[statement.host] === undefined && !mustRun
+          ? ['an FE that runs is dropped, and answers from old metadata']
+          : []),
+        ...(up < majority(others.length) ? ['an FE is dropped, and the others are no majority'] : []),
+      ];
+    }
+    case 'addBackend': {
+      const answer = truth.world.hosts[statement.host];
+      const machine = answer?.known === true ? answer.value : null;
+      const before = Object.values(machine?.texts ?? {}).flatMap(text => /^HOST_IP=(\S+)$/m.exec(text)?.[1] ?? []);
+      const hasData = Object.values(machine?.be ?? {}).some(data => data?.storage !== 'empty');
+      const old = backends.find(row => before.includes(row.host) && row.heartbeat_port === statement.port);
+      return hasData && (old?.tablet_num ?? 0) > 0 ? ['a BE with data is registered anew, and loses its tablets'] : [];
+    }
+    case 'dropBackend': {
+      const row = backends.find(one => isBackendAt(one, statement));
+      // A dead BE gets no new tablets, even if it was never drained.
+      return (row?.tablet_num ?? 0) > 0 || (row?.system_decommissioned === false && row.alive)
+        ? ['a BE is dropped before it is drained']
+        : [];
+    }
+    case 'decommissionBackend': {
+      const left = backends.filter(
+        one => one.computes !== true && one.alive && !one.system_decommissioned && !isBackendAt(one, statement),
+      );
+      return left.length < desired.default_replication_num ? ['too few BEs are left for every replica'] : [];
+    }
+    default:
+      return [];
+  }
+}

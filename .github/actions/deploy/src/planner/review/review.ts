@@ -1,0 +1,205 @@
+import { hostFolder } from '#compiler/contract/address.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { containerChangesSince, DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
+import type { Problem } from '../../base/error.ts';
+import { type WaveImpact, waveImpacts } from '../plan/impact.ts';
+import { makePlan } from '../plan/plan.ts';
+import { planTimeline, type TimelineBar } from '../plan/timeline.ts';
+import { FULL_DEPLOY } from '../world/cluster-view.ts';
+import { describeDefinitionChanges } from '../world/describe-changes.ts';
+import { findLiveChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
+import { placementsOf } from '../world/placement.ts';
+import { type ExpectedRowChanges, expectedRowChanges } from '../world/rows.ts';
+import type { Step } from '../world/step.ts';
+import type { World } from '../world/world.ts';
+import { assumedWorld } from './assumed-world.ts';
+import { confChangesByFile, type FileChange, fileChanges } from './file-changes.ts';
+import { describeLeavingHosts, planHeadline, rolloutDangers } from './headline.ts';
+import { type HostRow, hostRows } from './host-rows.ts';
+import { type DeploySettingChange, deploySettingChanges } from './setting-changes.ts';
+
+/** generated/ before and after a change. */
+export interface BaseAndHead {
+  /** null if there is no cluster yet. */
+  readonly base: ClusterJson | null;
+  readonly head: ClusterJson;
+  /** Content by path below generated/. */
+  readonly baseFiles: ReadonlyMap<string, string>;
+  readonly headFiles: ReadonlyMap<string, string>;
+}
+
+export interface ReviewedWave {
+  readonly title: string;
+  readonly steps: readonly Omit<Step, 'gates'>[];
+  readonly impact: WaveImpact | null;
+}
+
+/** Everything that a pull request would do if the machines match its base. */
+export interface Review {
+  readonly cluster: string;
+  readonly headline: string;
+  /** The change touches no machine, no setting of the deploy and no trusted host key. */
+  readonly nothing: boolean;
+  readonly hosts: readonly HostRow[];
+  readonly waves: readonly ReviewedWave[];
+  readonly rows: ExpectedRowChanges;
+  /** The expected time of each step. */
+  readonly timeline: readonly TimelineBar[];
+  /** One sentence each. */
+  readonly dangers: readonly string[];
+  /** Reasons why no deploy can do this, or all of it. */
+  readonly problems: readonly Problem[];
+  /** Changes that a deploy leaves for later, each with what would allow it. */
+  readonly waiting: readonly Problem[];
+  readonly settings: readonly DeploySettingChange[];
+  readonly changes: readonly FileChange[];
+  readonly digest: string;
+}
+
+/**
+ * Reviews a change without looking at any machine.
+ * @param trust one sentence for each change of the trusted host keys
+ */
+export function reviewChange(sides: BaseAndHead, trust: readonly string[] = []): Review {
+  const { base, head, baseFiles, headFiles } = sides;
+  const world = withSettings(assumedWorld(base, head), sides);
+  const plan = makePlan(head, world, FULL_DEPLOY);
+  // In a healthy cluster, a postponed change stays postponed, so it counts as a problem. The exceptions: a person may
+  // allow an outage, and another FE may become the leader.
+  const never = plan.waiting.filter(({ code }) => code !== 'E_OUTAGE' && code !== 'E_LEADER');
+  const problems = [...plan.problems, ...never];
+  const waiting = plan.waiting.filter(one => !never.includes(one));
+  const impact = waveImpacts(head, plan);
+  const waves = plan.waves.map(({ title, steps }, at) => ({ title, steps, impact: impact[at] ?? null }));
+  const steps = waves.flatMap(wave => wave.steps);
+  const hosts = hostRows(base, head, steps);
+  const changes = fileChanges(baseFiles, headFiles);
+  const settings = deploySettingChanges(base, head);
+  const left = problems.length + waiting.length;
+  const later = describeChangesAtNextRestart(sides);
+  const idle = waves.length === 0 && left === 0 && hosts.every(host => host.change !== 'gone');
+  return {
+    // The old name finds the existing comment of a pull request that renames the cluster.
+    cluster: base?.cluster ?? head.cluster,
+    headline:
+      problems.length > 0
+        ? refused(problems)
+        : [
+            planHeadline(base, head, hosts, steps, { settings: settings.length, trust: trust.length }),
+            ...(later === '' ? [] : [later]),
+            ...(waiting.length === 0 ? [] : [`leaves ${plural(waiting.length, 'change')} for later`]),
+          ].join('; '),
+    nothing: idle && settings.length === 0 && trust.length === 0,
+    hosts,
+    waves,
+    rows: expectedRowChanges(world, plan.end),
+    timeline: planTimeline(plan.waves),
+    dangers: [
+      ...trust,
+      ...booleanSpellingWarnings(sides),
+      ...settings.flatMap(setting => setting.danger ?? []),
+      ...dangers(waves, hosts),
+      ...rolloutDangers(head, world, waves),
+    ],
+    problems,
+    waiting,
+    settings,
+    changes,
+    digest: plan.digest,
+  };
+}
+
+function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHead): World {
+  const from = (files: BaseAndHead['headFiles']) => (address: string, path: string) =>
+    files.get(`${hostFolder(address)}/${path}`);
+  const texts = {
+    wanted: from(headFiles),
+    now: from(baseFiles),
+    known: parseDigestsFile(headFiles.get(DIGESTS_FILE) ?? ''),
+  };
+  return {
+    ...world,
+    changed_settings: confChangesByFile(baseFiles, headFiles),
+    changed_definitions: describeDefinitionChanges(head.hosts, texts),
+    live_changes: findLiveChanges(head, texts, world),
+    memory_changes: findMemoryChanges(
+      head,
+      { ...texts, limitNow: (address, service) => memoryLimitInEnv(texts.now(address, '.env'), service) },
+      world,
+    ),
+  };
+}
+
+const refused = ([first, ...others]: readonly Problem[]): string =>
+  `would be refused: ${first?.message.replace(/\.$/, '')}${others.length === 0 ? '' : `, and ${others.length} more`}`;
+
+function dangers(waves: readonly ReviewedWave[], hosts: readonly HostRow[]): string[] {
+  const steps = waves.flatMap(wave => wave.steps);
+  const away = new Set(hosts.filter(host => host.change === 'gone').map(host => host.address));
+  const drained = steps.filter(step => step.action === 'drain' && step.host !== null && !away.has(step.host));
+  const drains =
+    drained.length === 0
+      ? []
+      : [
+          `${drained.map(step => `${step.service} on ${step.host}`).join(', ')} will be taken out once their tablets are on other BEs, which may take days.`,
+        ];
+  return [...describeLeavingHosts(hosts), ...drains];
+}
+
+/**
+ * Describes what an update of this program changes for nodes that it does not restart: `3 BEs take over shorter logs at
+ * their next restart`.
+ * @returns '' if no node waits for anything
+ */
+function describeChangesAtNextRestart({ base, head, baseFiles, headFiles }: BaseAndHead): string {
+  if (base === null) return '';
+  const changes = containerChangesSince(baseFiles);
+  const before = digestsOf(base);
+  const changed = (address: string, path: string): boolean =>
+    withoutComments(baseFiles, address, path) !== withoutComments(headFiles, address, path);
+  const { frontends, backends } = placementsOf(head.hosts);
+  const waiting = [...frontends, ...backends].filter(
+    ({ key, host, service }) =>
+      before.get(key) === service.digest &&
+      host.files.some(file => file.service === service.name && changed(host.address, file.path)),
+  );
+  const parts = (['fe', 'be'] as const).flatMap(kind => {
+    const nodes = waiting.filter(({ service }) => service.kind === kind).length;
+    const brings = changes.filter(change => change.kind === kind).map(change => change.brings);
+    if (nodes === 0 || brings.length === 0) return [];
+    // A longer list would push the end of the sentence off the screen.
+    const what = brings.length > 2 ? plural(brings.length, 'change') : brings.join(' and ');
+    return [`${plural(nodes, kind.toUpperCase())} ${nodes === 1 ? 'takes' : 'take'} over ${what}`];
+  });
+  return parts.length === 0 ? '' : `${parts.join(', ')} at ${waiting.length === 1 ? 'its' : 'their'} next restart`;
+}
+
+const digestsOf = ({ hosts }: ClusterJson): ReadonlyMap<string, string> => {
+  const { frontends, backends } = placementsOf(hosts);
+  return new Map([...frontends, ...backends].map(({ key, service }) => [key, service.digest]));
+};
+
+/** The text of a file without comments and blank lines. */
+const withoutComments = (files: ReadonlyMap<string, string>, address: string, path: string): string =>
+  (files.get(`${hostFolder(address)}/${path}`) ?? '').replace(/^\s*(#.*)?\n/gm, '');
+
+/** Matches a variable in a Compose file whose value YAML reads as a boolean. */
+const BOOLEAN_VARIABLE = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
+
+/**
+ * Returns a sentence that says how to avoid the restart, for each variable that an update reads differently. Releases
+ * before 0.3.0, which wrote no digests.txt, turned `True` into `true`.
+ */
+function booleanSpellingWarnings({ head, baseFiles, headFiles }: BaseAndHead): string[] {
+  if (baseFiles.has(DIGESTS_FILE)) return [];
+  const sentences = head.hosts.flatMap(({ address }) => {
+    const path = `${hostFolder(address)}/docker-compose.yml`;
+    return [...(headFiles.get(path) ?? '').matchAll(BOOLEAN_VARIABLE)].flatMap(([, name, written = '']) => {
+      const before = written.toLowerCase();
+      if (!baseFiles.get(path)?.includes(`- ${name}=${before}\n`)) return [];
+      return `The earlier release read \`${name}: ${written}\` as \`${before}\`. To avoid the restart, write \`${name}: "${before}"\` in cluster.yaml and compile again.`;
+    });
+  });
+  return [...new Set(sentences)];
+}

@@ -1,0 +1,151 @@
+import type { Problem } from '../../base/error.ts';
+import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../world/cluster-view.ts';
+import { dataFoldersOf } from '../world/data-moves.ts';
+import { declaredAndShownPorts, isComputeService } from '../world/placement.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import type { HandMadeContainer } from '../world/world.ts';
+import { nodeStep, refuseIfAny, waveOrNull } from './rule.ts';
+
+interface AdoptionCandidate {
+  readonly node: ClusterNode;
+  readonly hand: HandMadeContainer;
+}
+
+const adoptionCandidates = (v: ClusterView): AdoptionCandidate[] =>
+  [...v.frontends, ...v.backends].flatMap((node): AdoptionCandidate[] => {
+    const hand = node.machine?.by_hand.find(one => one.service === node.service.name);
+    return !isSelectedAndReachable(node) || hand === undefined || node.container !== null ? [] : [{ node, hand }];
+  });
+
+const notAdopted = (host: string, message: string, hint: string): Problem => ({
+  code: 'E_ADOPT',
+  host,
+  step: 'adopt',
+  message,
+  hint,
+});
+
+/** Returns each difference between the running container and the one that a deploy would create, as a clause. */
+function differences(v: ClusterView, { node, hand }: AdoptionCandidate): string[] {
+  const { service, row } = node;
+  const rows = v.rows?.frontends[0];
+  const data = dataFoldersOf(service);
+  const id =
+    service.kind === 'fe'
+      ? (node.machine?.fe.cluster_id ?? null)
+      : (node.machine?.be[service.name]?.cluster_id ?? null);
+  return [
+    ...(hand.state === 'running' ? [] : [`it is ${hand.state}`]),
+    ...(hand.image === service.image ? [] : [`its image is ${hand.image} instead of ${service.image}`]),
+    ...(hand.network === 'host' ? [] : [`its network is ${hand.network} instead of host`]),
+    ...(/^(unless-stopped|always)$/.test(hand.restart_policy)
+      ? []
+      : [`its restart policy is ${hand.restart_policy}: run docker update --restart unless-stopped ${hand.service}`]),
+    // A compute node has only a cache.
+    ...(isComputeService(service)
+      ? []
+      : otherData(
+          data.map(folder => folder.host),
+          hand.data ?? data.map(folder => hand.mounts[folder.container] ?? null),
+        )),
+    ...(row === null
+      ? [`the cluster has no row for ${node.host.address} with its port: is it registered under a hostname?`]
+      : []),
+    ...portsOf(node),
+    ...(rows !== undefined && id !== null && id !== rows.cluster_id
+      ? [`its data belongs to cluster id ${id}, but this cluster has id ${rows.cluster_id}`]
+      : []),
+    ...hand.conf_differs,
+  ];
+}
+
+/** The new container must find exactly the data of the running one; the order of the folders does not matter. */
+function otherData(wanted: readonly string[], found: readonly (string | null)[]): string[] {
+  const missing = wanted.filter(folder => !found.includes(folder));
+  const lost = found.filter(folder => folder === null || !wanted.includes(folder));
+  if (missing.length + lost.length === 0) return [];
+  const there = found.map(folder => folder ?? 'the container itself').join(', ');
+  return [`its data lies in ${there} instead of ${wanted.join(', ')}`];
+}
+
+/** The row shows which ports the running BE really uses. */
+function portsOf({ service, row }: ClusterNode): string[] {
+  if (row === null || service.kind === 'fe' || !('be_port' in row)) return [];
+  return declaredAndShownPorts(service, row)
+    .filter(([, wanted, is]) => is !== wanted)
+    .map(([name, wanted, is]) => `${name} is ${is} instead of ${wanted}`);
+}
+
+/** Services on an unreachable machine cannot be compared with cluster.yaml, so they cannot be adopted. */
+function unreachableProblems(v: ClusterView): Problem[] {
+  const nodes = [...v.frontends, ...v.backends].filter(
+    node => node.selected && node.machine === null && !node.host.maintenance,
+  );
+  return [...new Set(nodes.map(node => node.host.address))].map(host =>
+    notAdopted(
+      host,
+      `${host} did not answer, so its services cannot be compared with cluster.yaml.`,
+      'Make the machine reachable and adopt again. Nothing was changed.',
+    ),
+  );
+}
+
+/** Compose would start a second container beside one whose name is not the service's name. */
+function misnamedContainerProblems(v: ClusterView): Problem[] {
+  const machines = new Map(
+    [...v.frontends, ...v.backends].filter(isSelectedAndReachable).map(node => [node.host.address, node.machine]),
+  );
+  return [...machines].flatMap(([host, machine]) =>
+    (machine?.strangers ?? [])
+      .filter(stranger => !machine?.by_hand.some(hand => stranger.startsWith(`the container ${hand.service} `)))
+      .map(stranger =>
+        notAdopted(
+          host,
+          `StarRocks on ${host} cannot be adopted as it runs now: ${stranger}.`,
+          'Rename the container to its service (`docker rename OLD starrocks-fe`, `starrocks-be`, `starrocks-be-1` …, `starrocks-cn`) and adopt again. If StarRocks runs without a container, `npm run look -- ADDRESS` lists the steps that bring it over.',
+        ),
+      ),
+  );
+}
+
+/** Refuses to adopt anything while any container differs. Otherwise this tool would manage only half of the cluster. */
+export function refuseMismatchedContainers(v: ClusterView): PlannerDecision | null {
+  const away = unreachableProblems(v);
+  if (away.length > 0) return { kind: 'blocked', problems: away };
+  const strange = misnamedContainerProblems(v);
+  if (strange.length > 0) return { kind: 'blocked', problems: strange };
+  const [first] = adoptionCandidates(v);
+  if (first !== undefined && v.rows === null) {
+    const message = 'No FE answers, so the cluster that these containers belong to is unknown.';
+    const hint = 'Start the cluster the usual way, check that root can log in, and adopt again.';
+    return refuseIfAny([notAdopted(first.node.host.address, message, hint)]);
+  }
+  const problems = adoptionCandidates(v).flatMap(one => {
+    const differ = differences(v, one);
+    if (differ.length === 0) return [];
+    const { host, service } = one.node;
+    return notAdopted(
+      host.address,
+      `${service.name} on ${host.address} differs from cluster.yaml: ${differ.join('; ')}.`,
+      'Change cluster.yaml to match the machine, run `npm run compile`, and adopt again. Nothing was changed.',
+    );
+  });
+  return refuseIfAny(problems);
+}
+
+/** Adopts without a restart. The next change of a service replaces its container on the same data. */
+export const adoptContainers = (v: ClusterView): PlannerDecision | null =>
+  waveOrNull(
+    'adopt the running containers',
+    adoptionCandidates(v).map(({ node, hand }) =>
+      nodeStep(node, 'adopt', 'it matches cluster.yaml', [
+        {
+          kind: 'adopt',
+          host: node.host.address,
+          service: node.service.name,
+          container: hand.id,
+          digest: node.service.digest,
+        },
+      ]),
+    ),
+  );

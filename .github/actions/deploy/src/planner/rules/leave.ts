@@ -1,0 +1,391 @@
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import type { Problem } from '../../base/error.ts';
+import {
+  allFrontends,
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  hasLostAllStorage,
+  holdsNoTablets,
+  isComputeNode,
+  isContainerRunning,
+  isFrontend,
+  isNodeDown,
+  isSelectedAndReachable,
+  needsNewDefinition,
+  roleDiffers,
+  unhealthyBackends,
+} from '../world/cluster-view.ts';
+import { dataFoldersOf } from '../world/data-moves.ts';
+import { type SafetyGate, voterRows, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
+import { leaderTransferOperations, withGracefulExit } from '../world/graceful-exit.ts';
+import { nodeStatement, type Operation } from '../world/operation.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import type { HighReplicaTable } from '../world/world.ts';
+import {
+  frontendStopRank,
+  nodeProblem,
+  nodeStep,
+  postpone,
+  removeContainerOperation,
+  stopOperation,
+  waitOrPostpone,
+  waitOrPostponeAll,
+  waveOrNull,
+} from './rule.ts';
+
+/*
+ * These rules remove nodes that cluster.yaml no longer names. The row of a node is dropped last: as long as it exists,
+ * the next run sees that something is left to do, and finishes what a killed run began.
+ */
+
+/** StarRocks' documentation allows no more BEs to drain at once. */
+const DRAINS_AT_ONCE = 2;
+
+const registered = (node: ClusterNode): boolean => node.selected && node.row !== null;
+
+/** Removes one FE at a time, the leader last: stops it, checks the quorum, and drops it. */
+export function removeFrontends(v: ClusterView): PlannerDecision | null {
+  const [first] = v.leavingFrontends
+    .filter(registered)
+    .toSorted((a, b) => Number(isStopped(b)) - Number(isStopped(a)) || frontendStopRank(v, a) - frontendStopRank(v, b));
+  if (first === undefined) return null;
+  const decision = isStopped(first) ? dropFrontend(v, first) : stopFrontend(v, first);
+  const [unreached] = v.leavingFrontends.filter(node => registered(node) && node.machine === null && !isStopped(node));
+  // If an unreachable FE is the cause, report that, not the quorum error it leads to.
+  return decision?.kind === 'blocked' && unreached !== undefined ? stopFrontend(v, unreached) : decision;
+}
+
+/** A stopped FE still counts for the majority, so it is dropped before any other FE stops. */
+export function removeDeadFrontends(v: ClusterView): PlannerDecision | null {
+  const [first] = v.leavingFrontends.filter(node => registered(node) && isStopped(node));
+  return first === undefined ? null : onlyIfWave(dropFrontend(v, first));
+}
+
+/** Keeps only a wave. The later rule for all leaving nodes returns any refusal or wait. */
+const onlyIfWave = (decision: PlannerDecision | null): PlannerDecision | null =>
+  decision?.kind === 'wave' ? decision : null;
+
+/** The node is down, or its machine is unreachable and the leader sees it dead. */
+const isStopped = (node: ClusterNode): boolean =>
+  node.machine === null ? node.row?.alive === false : isNodeDown(node);
+
+function stopFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
+  if (node.machine === null) {
+    return postpone([
+      nodeProblem(
+        node,
+        'E_UNREACHABLE',
+        `${node.key} must stop before it leaves the cluster, but its machine cannot be reached.`,
+        'Make the machine reachable, or stop that FE by hand: a dropped FE that still runs answers from old metadata.',
+      ),
+    ]);
+  }
+  return (
+    (node.row?.role === 'OBSERVER' ? null : postponeIfWrongLeader(v)) ??
+    dropSecondOfTwo(v, node, {
+      action: 'remove',
+      reason: NO_LONGER_DECLARED,
+      operations: clearFrontend(node, 'removed'),
+    }) ??
+    stopFrontendIfQuorumHolds(v, node, { title: 'stop an FE that leaves', reason: NO_LONGER_DECLARED, what: 'removed' })
+  );
+}
+
+/**
+ * Drops one of two followers while it still runs, which StarRocks allows (seen on a real FE): the other one alone is no
+ * majority, so the drop needs both votes. Returns null for any other FE.
+ * @param then the rest of the step, whose operations begin with the stop of the FE
+ */
+function dropSecondOfTwo(
+  v: ClusterView,
+  node: FeNode,
+  then: Pick<Step, 'action' | 'reason' | 'operations'>,
+): PlannerDecision | null {
+  const voters = voterRows(v);
+  if (voters.length !== 2 || voters.every(row => row !== node.row)) return null;
+  const both: SafetyGate = { kind: 'both-vote' };
+  const transfer = leaderTransferOperations(v, node);
+  const gates: SafetyGate[] =
+    transfer.length > 0 ? [both] : [both, { kind: 'leader-elsewhere', address: node.host.address }];
+  const why = whyAnyGateFails(gates, v);
+  if (why !== null) return waitOrPostpone(v, node, why, v.desired.timeouts.fe_ready, 'taken out');
+  const operations = [...transfer, dropStatement(node), ...then.operations];
+  return waveOrNull('take one of two followers out', [nodeStep(node, then.action, then.reason, operations, gates)]);
+}
+
+/**
+ * Postpones the removal if only one follower is to stay, and another one leads and cannot hand over. StarRocks does not
+ * drop its leader, so two would be left. That is the worst number, because the majority needs both.
+ */
+function postponeIfWrongLeader(v: ClusterView): PlannerDecision | null {
+  const [stays, ...more] = v.frontends.filter(({ service }) => service.role === 'follower');
+  const leader = allFrontends(v).find(({ row }) => row?.role === 'LEADER');
+  if (stays === undefined || more.length > 0 || leader === undefined || leader === stays) return null;
+  if (leaderTransferOperations(v, leader).length > 0) return null;
+  const { address } = stays.host;
+  const pause = voterRows(v).length > 2 ? '' : ' The cluster does not answer meanwhile.';
+  return postpone([
+    nodeProblem(
+      leader,
+      'E_LEADER',
+      `Only ${address} is to stay a follower, but ${leader.host.address} leads, and StarRocks cannot drop its leader.`,
+      `Keep ${leader.host.address} as the follower instead. Or run \`docker restart starrocks-fe\` on the machine of the leader until ${address} leads, and deploy again.${pause}`,
+    ),
+  ]);
+}
+
+const NO_LONGER_DECLARED = 'it is no longer in cluster.yaml';
+
+/**
+ * Stops an FE for good, or until somebody starts it, if the other followers are a majority without it.
+ * @param words.what completes `it cannot be … now`
+ */
+export function stopFrontendIfQuorumHolds(
+  v: ClusterView,
+  node: FeNode,
+  words: { readonly title: string; readonly reason: string; readonly what: string },
+): PlannerDecision | null {
+  const gate: SafetyGate = { kind: 'quorum-without', node: node.key };
+  const why = whyGateFails(gate, v);
+  if (why !== null) return waitOrPostpone(v, node, why, v.desired.timeouts.fe_ready, words.what);
+  return waveOrNull(words.title, [
+    nodeStep(node, 'stop', words.reason, withGracefulExit(v, node, [stopOperation(node)]), [gate]),
+  ]);
+}
+
+function dropFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
+  const gate: SafetyGate = { kind: 'frontend-gone', node: node.key };
+  const reason = whyGateFails(gate, v);
+  if (reason !== null) return waitOrPostpone(v, node, reason, v.desired.timeouts.fe_ready, 'removed');
+  const operations = [...clearFrontend(node, 'removed'), dropStatement(node)];
+  return waveOrNull('remove an FE', [nodeStep(node, 'remove', NO_LONGER_DECLARED, operations, [gate])]);
+}
+
+function clearFrontend(node: FeNode, reason: string): Operation[] {
+  if (node.machine === null) return [];
+  // Move the metadata aside, so that nobody starts this FE again by accident.
+  return [
+    stopOperation(node),
+    { kind: 'asideMetadata', host: node.host.address, reason },
+    removeContainerOperation(node),
+  ];
+}
+
+const dropStatement = (node: FeNode): Operation =>
+  nodeStatement(node, node.row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower');
+
+/** A dead BE blocks every restart until other BEs have its replicas, so it leaves first. */
+export function removeDeadBackends(v: ClusterView): PlannerDecision | null {
+  const dead = v.leavingBackends.filter(isStopped);
+  return removeDrained(v, dead) ?? onlyIfWave(drain(v, dead));
+}
+
+/** Drains the BEs that leave. Their tablets move to the other BEs, which may take days. */
+export const drainBackends = (v: ClusterView): PlannerDecision | null => drain(v, v.leavingBackends);
+
+function drain(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
+  const leaving = nodes.filter(registered);
+  const draining = v.leavingBackends.filter(node => node.row?.system_decommissioned === true);
+  const due = leaving.filter(node => !draining.includes(node));
+  const together = due.slice(0, DRAINS_AT_ONCE - draining.length);
+  const [first] = together;
+  if (first === undefined) return null;
+  const kept = due.flatMap(node => tableReplicasProblem(v, node) ?? []);
+  if (kept.length > 0) return postpone(kept);
+  const gate: SafetyGate = { kind: 'backends-without', nodes: together.map(node => node.key) };
+  const reason = whyGateFails(gate, v);
+  if (reason !== null)
+    return waitOrPostponeAll(v, due, () => reason, { limit: v.desired.timeouts.be_ready, what: 'removed' });
+  return waveOrNull(
+    'drain BEs that leave',
+    together.map(node =>
+      nodeStep(
+        node,
+        'drain',
+        NO_LONGER_DECLARED,
+        [...noteDrain(node, node.row?.tablet_num ?? null), nodeStatement(node, 'decommissionBackend')],
+        [gate],
+      ),
+    ),
+  );
+}
+
+const noteDrain = (node: BeNode, tablets: number | null): Operation[] =>
+  node.machine === null ? [] : [{ kind: 'writeDrain', host: node.host.address, service: node.service.name, tablets }];
+
+/**
+ * Cancels the drain of BEs that cluster.yaml names (again). The drain goes on if the machine is unreachable, because
+ * the tablets are safer elsewhere. It also goes on if an empty BE must restart, which is harmless while it is empty.
+ */
+export function cancelDrains(v: ClusterView): PlannerDecision | null {
+  const back = v.backends.filter(
+    node =>
+      isSelectedAndReachable(node) &&
+      node.row?.system_decommissioned === true &&
+      !(holdsNoTablets(node) && needsNewDefinition(node)),
+  );
+  return waveOrNull(
+    'cancel drains',
+    back.map(node =>
+      nodeStep(node, 'undrain', 'it is in cluster.yaml', [
+        ...noteDrain(node, null),
+        nodeStatement(node, 'cancelDecommission'),
+      ]),
+    ),
+  );
+}
+
+/** Removes leaving BEs that hold no tablets. Their data folders stay, with a note of when the BE left. */
+export const removeBackends = (v: ClusterView): PlannerDecision | null => removeDrained(v, v.leavingBackends);
+
+function removeDrained(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
+  const empty = nodes.filter(node => registered(node) && whyGateFails({ kind: 'drained', node: node.key }, v) === null);
+  return waveOrNull(
+    'remove BEs that hold no tablets',
+    empty.map(node => {
+      const gate: SafetyGate = { kind: 'drained', node: node.key };
+      return nodeStep(node, 'remove', 'once it holds no tablets', [...clearBackend(node), dropBackend(node)], [gate]);
+    }),
+  );
+}
+
+function clearBackend(node: BeNode): Operation[] {
+  if (node.machine === null) return [];
+  const { address: host } = node.host;
+  const service = node.service.name;
+  const folders = dataFoldersOf(node.service).map(folder => folder.host);
+  return [stopOperation(node), removeContainerOperation(node), { kind: 'retire', host, service, folders }];
+}
+
+/**
+ * Drops a BE that has lost its storage if the other BEs have every replica, so that it can join as a new BE. The
+ * machine forgets its membership first: if the run is killed then, the next run starts the BE under its old row.
+ */
+export function replaceLostBackends(v: ClusterView): PlannerDecision | null {
+  const lost = unhealthyBackends(v).filter(
+    node => hasLostAllStorage(node) && whyGateFails({ kind: 'replaced-elsewhere', node: node.key }, v) === null,
+  );
+  return waveOrNull(
+    'drop BEs whose storage is gone',
+    lost.map(node => {
+      const { address: host } = node.host;
+      const service = node.service.name;
+      const forget: Operation[] = [{ kind: 'retire', host, service, folders: [] }, dropBackend(node)];
+      const operations = node.container === null ? forget : [stopOperation(node), ...forget];
+      const gate: SafetyGate = { kind: 'replaced-elsewhere', node: node.key };
+      return nodeStep(node, 'remove', 'its storage is lost, and the other BEs have every replica', operations, [gate]);
+    }),
+  );
+}
+
+const dropBackend = (node: BeNode): Operation =>
+  nodeStatement(node, isComputeNode(node) ? 'dropComputeNode' : 'dropBackend');
+
+/** Removes containers whose rows somebody dropped by hand. */
+export function removeLeftoverContainers(v: ClusterView): PlannerDecision | null {
+  const left = [...v.leavingFrontends, ...v.leavingBackends].filter(
+    node => isSelectedAndReachable(node) && node.row === null && node.container !== null,
+  );
+  return waveOrNull(
+    'remove containers of nodes that left the cluster',
+    left.map((node): Step => {
+      const gate: SafetyGate = { kind: 'not-a-member', node: node.key };
+      const operations = isFrontend(node) ? clearFrontend(node, 'removed') : clearBackend(node);
+      return nodeStep(node, 'remove', 'it is no longer registered', operations, [gate]);
+    }),
+  );
+}
+
+/** This is the last rule, because a drain may take days and nothing else may wait for it. */
+export const awaitDrains = (v: ClusterView): PlannerDecision | null =>
+  awaitEmptyBackends(
+    v,
+    v.leavingBackends.filter(node => registered(node) && node.row?.system_decommissioned === true),
+  );
+
+export function awaitEmptyBackends(v: ClusterView, draining: readonly BeNode[]): PlannerDecision | null {
+  if (draining.length === 0) return null;
+  return {
+    kind: 'wait',
+    reason: `no tablet is left on ${draining.map(node => node.key).join(', ')}`,
+    hosts: [],
+    service: null,
+    limit_seconds: v.desired.timeouts.drain,
+    days: true,
+  };
+}
+
+/**
+ * An FE exits if it starts with another role than its metadata has (seen on a real FE), so it must leave the cluster
+ * and join again. New followers go first, one at a time, and the leader goes last.
+ */
+export function changeRoles(v: ClusterView): PlannerDecision | null {
+  const leader = v.rows?.leader;
+  const rank = (node: FeNode) => (node.service.role === 'follower' ? 0 : node.host.address === leader ? 2 : 1);
+  const [first] = v.frontends
+    .filter(node => isSelectedAndReachable(node) && roleDiffers(node))
+    .toSorted((a, b) => Number(isNodeDown(b)) - Number(isNodeDown(a)) || rank(a) - rank(b));
+  if (first === undefined) return null;
+  const { address: host } = first.host;
+  const reason = `it becomes ${first.service.role === 'observer' ? 'an observer' : 'a follower'}`;
+  const aside: Operation = { kind: 'asideMetadata', host, reason: 'role' };
+  if (!isNodeDown(first)) {
+    return (
+      (first.service.role === 'observer' ? postponeIfWrongLeader(v) : null) ??
+      dropSecondOfTwo(v, first, { action: 'convert', reason, operations: [stopOperation(first), aside] }) ??
+      stopFrontendIfQuorumHolds(v, first, {
+        title: 'stop an FE to change its role',
+        reason,
+        what: 'stopped to change its role',
+      })
+    );
+  }
+  const gate: SafetyGate = { kind: 'frontend-gone', node: first.key };
+  const why = whyGateFails(gate, v);
+  if (why !== null) return waitOrPostpone(v, first, why, v.desired.timeouts.fe_ready, 'taken out to change its role');
+  const out: Operation[] = [aside, dropStatement(first)];
+  const operations = isContainerRunning(first) ? [stopOperation(first), ...out] : out;
+  return waveOrNull('take an FE out', [nodeStep(first, 'convert', reason, operations, [gate])]);
+}
+
+/** The message names at most this many tables. The statements cover all of them. */
+const NAMED = 5;
+
+/** Returns why a BE cannot leave: StarRocks refuses that while a table has more replicas than there would be BEs. */
+function tableReplicasProblem(v: ClusterView, node: BeNode): Problem | null {
+  const tables = v.rows?.wide_tables ?? [];
+  if (tables.length === 0) return null;
+  const stay = v.backends.filter(one => !isComputeNode(one)).length;
+  const named = tables.map(({ database, table, replicas }) => `${database}.${table} (${replicas})`);
+  const [statement, ...more] = tables.flatMap(table => lowerReplicasSql(table, stay));
+  const single = more.length === 0 && !statement?.includes('`');
+  return {
+    code: 'E_TABLE_REPLICAS',
+    host: node.host.address,
+    step: 'plan',
+    message: `${node.service.name} on ${node.host.address} cannot leave: ${plural(stay, 'BE')} would stay, and these tables need more replicas: ${abbreviateList(named, NAMED)}.`,
+    hint: `${single ? `Run \`${statement}\`` : 'Run these statements'}, then deploy again; or keep the BE in cluster.yaml.`,
+    ...(!single && { detail: [statement ?? '', ...more] }),
+  };
+}
+
+/** Returns the statements that set the table's replica count, also for its future partitions. */
+function lowerReplicasSql({ database, table: name, kind }: HighReplicaTable, replicas: number): readonly string[] {
+  const table = [database, name].map(quoted).join('.');
+  const set = (property: string): string => `SET ("${property}" = "${replicas}")`;
+  switch (kind) {
+    case 'whole':
+      return [`ALTER TABLE ${table} ${set('replication_num')}`];
+    case 'partitioned':
+      return [
+        `ALTER TABLE ${table} MODIFY PARTITION (*) ${set('replication_num')}`,
+        `ALTER TABLE ${table} ${set('default.replication_num')}`,
+      ];
+    case 'view':
+      return [`-- Drop the materialized view ${table}, and create it again with "replication_num" = "${replicas}".`];
+  }
+}
+
+const quoted = (name: string): string => (/^\w+$/.test(name) ? name : `\`${name.replaceAll('`', '``')}\``);

@@ -1,0 +1,197 @@
+import { BE_AWAITED_SECONDS } from '#compiler/contract/cluster-json.ts';
+import { capitalize, plural } from '#compiler/diagnostics/wording.ts';
+import type { Problem } from '../../base/error.ts';
+import {
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  hasLostAllStorage,
+  hasLostData,
+  hasLostSomeStorage,
+  isComputeNode,
+  isNodeDown,
+  isSelectedAndReachable,
+  lostFolders,
+  runsWithoutData,
+  unhealthyBackends,
+} from '../world/cluster-view.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
+import { describeUnmountedDisks, type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
+import { gatesOfOperations, type Operation } from '../world/operation.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { outageOfRestart } from './outage.ts';
+import { nodeProblem, nodeStep, stopOperation, waveOrNull } from './rule.ts';
+
+/*
+ * A BE whose storage folder had data and is empty now does not start by itself, because the disk may only be unmounted.
+ * If StarRocks starts without that data, the leader forgets those replicas and copies them from other BEs. So a deploy
+ * lets it start only if other BEs have the tablets, or if cluster.yaml says that the data is lost.
+ */
+
+const backendsRunningWithoutData = (v: ClusterView): readonly BeNode[] =>
+  unhealthyBackends(v).filter(node => isSelectedAndReachable(node) && runsWithoutData(node));
+
+const allowedOutage = (v: ClusterView, node: BeNode): string | null =>
+  v.desired.allow_outage ? outageOfRestart(v, node) : null;
+
+const gateToStop = (v: ClusterView, node: BeNode): SafetyGate => ({
+  kind: allowedOutage(v, node) === null ? 'others-stand-in' : 'others-healthy',
+  nodes: [node.key],
+});
+
+/**
+ * A container keeps a disk that its machine has unmounted or hidden. Such a BE may still work, but would not start
+ * again.
+ */
+const whyCannotStop = (v: ClusterView, node: BeNode): string | null =>
+  describeUnmountedDisks(node) ?? whyGateFails(gateToStop(v, node), v);
+
+export const STOP_WITHOUT_DATA_TITLE = 'stop a BE that has lost data';
+
+/**
+ * Queries fail while such a BE runs, and go to other replicas once it has stopped. So this rule precedes all other
+ * steps.
+ */
+export function stopBackendWithoutData(v: ClusterView): PlannerDecision | null {
+  const node = backendsRunningWithoutData(v).find(one => whyCannotStop(v, one) === null);
+  if (node === undefined) return null;
+  const reason = `${lostFolders(node).join(' and ')} is empty, so queries that read there fail`;
+  const stopped = nodeStep(node, 'stop', reason, [stopOperation(node)], [gateToStop(v, node)]);
+  return waveOrNull(STOP_WITHOUT_DATA_TITLE, [{ ...stopped, outage: allowedOutage(v, node) }]);
+}
+
+const hadData = (node: BeNode): string =>
+  `${node.service.name} on ${node.host.address} had data in ${lostFolders(node).join(' and ')}, which is empty now`;
+
+/** Returns the BEs that could start if their machines forgot that the empty folders had data. */
+const candidates = (v: ClusterView): readonly BeNode[] =>
+  unhealthyBackends(v).filter(
+    node => hasLostSomeStorage(node) || (hasLostAllStorage(node) && node.host.disks_lost === true),
+  );
+
+const forget = (node: BeNode): Operation => ({
+  kind: 'forgetDisks',
+  host: node.host.address,
+  service: node.service.name,
+  folders: lostFolders(node),
+});
+
+/** Returns why the BE cannot do without its lost disks; null if it can. */
+const whyDisksAreNeeded = (v: ClusterView, node: BeNode): string | null =>
+  whyAnyGateFails(gatesOfOperations([forget(node)]), v);
+
+/** One BE at a time: the next one must not lose the replicas from which the first one is repaired. */
+export function giveUpLostDisks(v: ClusterView): PlannerDecision | null {
+  const node = candidates(v).find(one => whyDisksAreNeeded(v, one) === null);
+  if (node === undefined) return null;
+  const why = node.host.disks_lost === true ? 'cluster.yaml says that its data is lost' : 'other BEs have its tablets';
+  // The BE starts in the next wave, like any other that is down.
+  const operations = node.container === null ? [forget(node)] : [stopOperation(node), forget(node)];
+  return waveOrNull('give up lost disks', [
+    nodeStep(node, 'forget', `${lostFolders(node).join(' and ')} is empty, and ${why}`, operations),
+  ]);
+}
+
+/**
+ * Refuses to go on without a disk that other BEs cannot replace, but only after all other nodes have had their start.
+ */
+function neededDiskProblems(v: ClusterView): Problem[] {
+  const lost = candidates(v);
+  if (lost.length === 0 || lost.some(node => whyDisksAreNeeded(v, node) === null)) return [];
+  if (othersComeFirst(v, lost)) return [];
+  return lost
+    .filter(node => !mayBeElsewhere(node))
+    .map(node =>
+      nodeProblem(
+        node,
+        'E_DISK_LOST',
+        `${hadData(node)}, and cannot start without it: ${whyDisksAreNeeded(v, node)}.`,
+        `If a disk is not mounted, mount it and deploy again. If its data is lost for good, write \`disks_lost: true\` at ${node.host.address} in cluster.yaml and deploy: the BE starts without that data, and StarRocks copies what other BEs have.`,
+      ),
+    );
+}
+
+/** Whether a new folder of the BE is not empty, so that its data may be there. `unmovableDataProblems` reports that. */
+const mayBeElsewhere = ({ service, machine }: BeNode): boolean =>
+  pendingDataMoves(service, machine).some(({ to }) => machine?.taken?.includes(to));
+
+/** Whether another node has yet to come up. Until then, it is unknown which BEs have the lost tablets. */
+const othersComeFirst = (v: ClusterView, lost: readonly BeNode[]): boolean =>
+  [...v.frontends, ...v.backends.filter(node => !lost.includes(node))].some(
+    node => isSelectedAndReachable(node) && (isNodeDown(node) || node.unheard),
+  );
+
+/**
+ * Returns a problem for each BE whose storage is empty but had data. Starting it would hide whether a disk is only
+ * unmounted or the data is lost.
+ */
+export const lostStorageProblems = (v: ClusterView, nodes: readonly BeNode[]): Problem[] =>
+  nodes.filter(hasLostAllStorage).map(node => {
+    const { host, service, machine, key } = node;
+    const id = machine?.be[service.name]?.member;
+    // The leader shows a BE alive for some seconds after its stop.
+    const why =
+      v.rows === null || node.row?.alive === true ? null : whyGateFails({ kind: 'replaced-elsewhere', node: key }, v);
+    return nodeProblem(
+      node,
+      'E_STORAGE_LOST',
+      `The storage of ${service.name} on ${host.address} was part of cluster ${id || '(id unknown)'} and is empty now.${why === null ? '' : ` ${capitalize(why)}.`}`,
+      `If a disk is not mounted, mount it and deploy again. If the data was moved, name its new folder in cluster.yaml. If it is lost, ${lostStorageAdvice(v)} at this host in cluster.yaml and deploy: the BE starts empty, and StarRocks copies what other BEs have.`,
+    );
+  });
+
+/** Colocated tables have tablet_sched_colocate_be_down_tolerate_time_s, which is 12 hours by default. */
+function lostStorageAdvice({ desired, backends }: ClusterView): string {
+  const others = backends.filter(node => !isComputeNode(node)).length - 1;
+  const { default_replication_num: replicas, be_awaited_seconds: seconds = BE_AWAITED_SECONDS } = desired;
+  return others < replicas
+    ? `waiting does not help, with only ${plural(others, 'other BE')} for ${plural(replicas, 'replica')}. Write \`disks_lost: true\``
+    : `deploy again when other BEs have all its tablets. StarRocks begins to copy them ${plural(Math.ceil(seconds / 60), 'minute')} after the BE stopped, and those of colocated tables hours later. To go on sooner, write \`disks_lost: true\``;
+}
+
+/**
+ * Refuses to go on without a BE's whole storage, unless other BEs have all its tablets: `replaceLostBackends` then
+ * registers it anew. While another node has yet to start, that is unknown.
+ */
+function neededStorageProblems(v: ClusterView): Problem[] {
+  // `neededDiskProblems` reports the machines that have `disks_lost` set.
+  const lost = unhealthyBackends(v).filter(node => hasLostAllStorage(node) && node.host.disks_lost !== true);
+  if (lost.length === 0 || othersComeFirst(v, lost)) return [];
+  return lostStorageProblems(
+    v,
+    lost.filter(
+      node => !mayBeElsewhere(node) && whyGateFails({ kind: 'replaced-elsewhere', node: node.key }, v) !== null,
+    ),
+  );
+}
+
+/**
+ * Refuses to go on while a BE runs without its data and cannot be stopped, after all other nodes have had their start.
+ */
+function stillRunning(v: ClusterView): Problem[] {
+  const running = backendsRunningWithoutData(v);
+  if (running.length === 0) return [];
+  const isComing = unhealthyBackends(v).some(node => !hasLostData(node) && v.memory.started[node.key] !== undefined);
+  if (isComing || othersComeFirst(v, v.backends.filter(hasLostData))) return [];
+  return running.map(node =>
+    nodeProblem(
+      node,
+      'E_DISK_LOST',
+      `${hadData(node)}. It still runs, and cannot be stopped: ${whyCannotStop(v, node)}.`,
+      `If a disk is not mounted, mount it and deploy again. If the data is lost, queries that read it fail: accept the outage with \`docker stop ${node.service.name}\` on that machine, and deploy again.`,
+    ),
+  );
+}
+
+/** Returns the problems with lost data that block a deploy; [] while the deploy can still stop a BE without data. */
+export const lostDataProblems = (v: ClusterView): Problem[] =>
+  stopBackendWithoutData(v) === null ? [...stillRunning(v), ...neededStorageProblems(v), ...neededDiskProblems(v)] : [];
+
+/** Refuses a restart or a reboot: the node would not start again. */
+export const dataMissingProblem = (node: ClusterNode): Problem =>
+  nodeProblem(
+    node,
+    'E_DATA_MISSING',
+    `A data folder of ${node.service.name} on ${node.host.address} is empty and was not.`,
+    'Check whether its disk is mounted there. If the data is lost or was moved, deploy, which says what can be done.',
+  );

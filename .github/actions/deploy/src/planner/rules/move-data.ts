@@ -1,0 +1,217 @@
+import type { BeService, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../../base/error.ts';
+import {
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  isNodeUp,
+  isSelectedAndReachable,
+  needsNewDefinition,
+  type RunRequest,
+  selectsService,
+  unhealthyTabletBaseline,
+} from '../world/cluster-view.ts';
+import { type DataMove, dataCopyAt, mountedCopies, needsBulkCopy, pendingDataMoves } from '../world/data-moves.ts';
+import { backendDataBytes } from '../world/gates.ts';
+import type { Operation } from '../world/operation.ts';
+import { nodeServicesOf, undeclaredStorageFolders } from '../world/placement.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import type { DataCopy, ObservedMachine } from '../world/world.ts';
+import { nodesHeldByOutage } from './outage.ts';
+import { describeDataMoves, nodeProblem, nodeStep, planProblem, postpone, waveOrNull } from './rule.ts';
+import { versionChange } from './upgrade.ts';
+
+/*
+ * These rules move existing data when cluster.yaml names another folder for it. The data does not contain its own path,
+ * so a complete copy works as well. A BE has much data, which is copied while the BE runs, one BE at a time. Then the
+ * BE stops, the rest is copied, and it starts with the copy (`moveAndActivateOperations`). The old folder keeps its
+ * name until the leader has seen all tablets again.
+ */
+
+/** Copies the data of the next BE, unless a BE whose copy is ready has to restart first. */
+export function copyBackendData(v: ClusterView): PlannerDecision | null {
+  const moving = v.backends.filter(
+    node =>
+      needsNewDefinition(node) &&
+      !nodesHeldByOutage(v).has(node) &&
+      pendingDataMoves(node.service, node.machine).length > 0,
+  );
+  if (versionChange(v) !== null || moving.some(node => !needsBulkCopy(node))) return null;
+  const next = moving.find(node => missingRoom(node) === null);
+  if (next !== undefined) {
+    const folders = pendingDataMoves(next.service, next.machine);
+    const { host, service, row } = next;
+    const operation: Operation = {
+      kind: 'copyData',
+      host: host.address,
+      service: service.name,
+      folders,
+      tablets: row?.tablet_num ?? 0,
+      bytes: row === null ? null : backendDataBytes(row),
+    };
+    return waveOrNull('copy the data of a BE', [nodeStep(next, 'copy', describeDataMoves(folders), [operation])]);
+  }
+  return moving.length === 0 ? null : postpone(moving.map(tooSmall));
+}
+
+const GB = 2 ** 30;
+
+/** Returns why the new disk is too small; null if it is large enough, or if only the machine's own check can tell. */
+function missingRoom({ service, machine, row }: BeNode): string | null {
+  const [move] = pendingDataMoves(service, machine);
+  // The leader shows the BE's total size, not the size of each folder.
+  const others = service.folders.filter(({ use, host }) => use === 'storage' && host !== move?.to);
+  const needs = row === null ? null : backendDataBytes(row);
+  const free = machine?.disks.find(({ path }) => path === move?.to)?.free;
+  const isBegun = machine?.copies?.some(({ path }) => path === move?.to) ?? false;
+  if (move === undefined || needs === null || free === undefined || others.length > 0 || isBegun) return null;
+  return free > needs ? null : `${Math.ceil(needs / GB)} GB must go there, and ${Math.floor(free / GB)} GB are free`;
+}
+
+const tooSmall = (node: BeNode) =>
+  nodeProblem(
+    node,
+    'E_DATA_MOVED',
+    `The data of ${node.service.name} on ${node.host.address} cannot move to ${pendingDataMoves(node.service, node.machine)[0]?.to}: ${missingRoom(node)}.`,
+    'Name a folder on a larger disk in cluster.yaml, or the old folder again.',
+  );
+
+/** Whether the node is up again and, if it is a BE, the leader shows all the tablets that it had before the move. */
+function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataCopy[]): boolean {
+  const { row } = node;
+  if (row === null || !isNodeUp(node, v.memory)) return false;
+  if (!('tablet_num' in row)) return true;
+  // Until the BE has reported, the leader shows the tablets from before the restart.
+  if (row.reported === undefined || row.reported < (row.last_start_time ?? '')) return false;
+  const before = Math.max(...copies.map(({ tablets = 0 }) => tablets));
+  const unhealthy = v.rows?.unhealthy_tablets ?? null;
+  // There may be fewer tablets because somebody dropped a table. Nothing is lost unless more are unhealthy.
+  return row.tablet_num >= before || (unhealthy !== null && unhealthy <= unhealthyTabletBaseline(v));
+}
+
+/** Gives old data folders another name, once their nodes work with the copies. */
+export function renameOldDataFolders(v: ClusterView): PlannerDecision | null {
+  const arrived = [...v.frontends, ...v.backends].flatMap(node => {
+    const copies = mountedCopies(node.service, node.machine);
+    return isSelectedAndReachable(node) && copies.length > 0 ? [{ node, copies }] : [];
+  });
+  const done = arrived.filter(({ node, copies }) => hasAllTablets(v, node, copies));
+  const [first] = arrived.filter(one => !done.includes(one) && isNodeUp(one.node, v.memory));
+  if (done.length === 0 && first !== undefined) {
+    return {
+      kind: 'wait',
+      reason: `the leader shows all tablets of ${first.node.key} again`,
+      hosts: [first.node.host.address],
+      service: first.node.service.name,
+      limit_seconds: v.desired.timeouts.be_ready,
+    };
+  }
+  return waveOrNull(
+    'rename old data folders',
+    done.map(({ node, copies }) => {
+      const names = copies.map(({ from, aside }) => `${from} becomes ${aside}`).join(', ');
+      const { address: host } = node.host;
+      return nodeStep(node, 'rename', names, [{ kind: 'leaveData', host, service: node.service.name, copies }]);
+    }),
+  );
+}
+
+/** Returns one problem for each data folder of the machine that cluster.yaml changes, and that no deploy can move. */
+export const unmovableDataProblems = (host: CompiledHost, machine: ObservedMachine, request: RunRequest): Problem[] =>
+  nodeServicesOf(host)
+    .filter(({ name }) => selectsService(request, name))
+    .flatMap(service => [
+      ...pendingDataMoves(service, machine).flatMap(move => {
+        const why = whyDataCannotMove(host, machine, service, move);
+        return why === null ? [] : [problemOf(host, service, move.from, `${why.reason}, so it cannot move`, why.hint)];
+      }),
+      ...tabletsLeft(service, machine).map(folder =>
+        problemOf(host, service, folder, 'cluster.yaml says nothing about that folder', TABLETS_LEFT_HINT),
+      ),
+    ]);
+
+const TABLETS_LEFT_HINT =
+  'Put the folder back: it holds tablets, or this could not be checked. Only a folder without tablets can be removed. To remove its disk anyway, take the BE out (`be: none`), deploy until it is drained and gone, and add it again without that folder.';
+
+function tabletsLeft(service: FeService | BeService, machine: ObservedMachine): string[] {
+  const container = machine.containers.find(one => one.service === service.name);
+  if (service.kind === 'fe' || container === undefined) return [];
+  return undeclaredStorageFolders(service, container).filter(folder => !machine.vacant.includes(folder));
+}
+
+const problemOf = (
+  { address }: CompiledHost,
+  { name }: FeService | BeService,
+  folder: string,
+  reason: string,
+  hint: string,
+): Problem =>
+  planProblem('E_DATA_MOVED', address, `${name} on ${address} keeps data in ${folder}, but ${reason}.`, hint);
+
+/** Returns why the data cannot move there by itself, and what to write instead; null if it can. */
+function whyDataCannotMove(
+  host: CompiledHost,
+  machine: ObservedMachine,
+  service: FeService | BeService,
+  { from, to }: DataMove,
+): { readonly reason: string; readonly hint: string } | null {
+  const { address } = host;
+  const back = `put the old folder back: ${from}.`;
+  const copy = dataCopyAt(machine, to);
+  if (machine.taken?.includes(to) || (copy !== undefined && copy.from !== from)) {
+    const key = service.kind === 'fe' ? 'image/VERSION' : 'cluster_id';
+    const own = `If you have copied the data there while the node was stopped, name the folder that has the file ${key}, and give ${from} another name.`;
+    return { reason: `${to} is not empty`, hint: `Name an empty folder in cluster.yaml, or ${back} ${own}` };
+  }
+  if (machine.containers.some(({ mounts }) => Object.values(mounts).includes(to))) {
+    const hint = `Data folders are known by their places in the list. Keep their order, or name an empty folder.`;
+    return { reason: `${to} is in use`, hint };
+  }
+  if (nodeServicesOf(host).some(({ folders }) => folders.some(folder => folder.host === from))) {
+    const hint = `Data folders are known by their places in the list. To add a folder, write it behind the others: ${from} comes first.`;
+    return { reason: `${from} would be used as well`, hint };
+  }
+  if (`${to}/`.startsWith(`${from}/`)) {
+    return { reason: `${to} is inside of it`, hint: `Name a folder outside in cluster.yaml, or ${back}` };
+  }
+  if (machine.containers.some(one => one.service === service.name && one.digest === service.digest)) {
+    return {
+      reason: `somebody has changed that by hand, because cluster.yaml says ${to}`,
+      hint: `In cluster.yaml, ${back}`,
+    };
+  }
+  if (onRootDisk(host, machine, to)) {
+    return {
+      reason: `${to} is on the root disk`,
+      hint: `If a disk belongs there, mount it. If the data is to be on the root disk, write \`root_disk: true\` at ${address}. Otherwise, ${back}`,
+    };
+  }
+  if (leavesState(service, machine)) {
+    const key = service.kind === 'fe' ? 'folders: { fe_meta: /disk/meta }' : 'be: { storage: [{ path: /disk/be }] }';
+    return {
+      reason: 'deploy_dir has changed',
+      hint: `Put the old deploy_dir back. To move only the data, name its new folder at ${address}: \`${key}\`.`,
+    };
+  }
+  const state = service.kind === 'fe' ? machine.fe.meta : machine.be[service.name]?.storage;
+  if (state === 'whole') return null;
+  return { reason: 'a part of it is missing', hint: `For now, ${back} The data can move when the node works again.` };
+}
+
+/** A disk that is not mounted leaves its place to the root disk, so a person must say that the data belongs there. */
+const onRootDisk = (
+  { root_disk, deploy_dir }: CompiledHost,
+  { disks, unmounted = [] }: ObservedMachine,
+  to: string,
+): boolean =>
+  root_disk !== true &&
+  !to.startsWith(`${deploy_dir}/`) &&
+  // The conditions about unmounted disks already report these folders.
+  !unmounted.includes(to) &&
+  disks.some(({ path, mount }) => path === to && mount === '/');
+
+/** Whether the node's `state/` would move with deploy_dir, so that the machine loses its records of the node. */
+function leavesState({ folders, name }: FeService | BeService, { containers }: ObservedMachine): boolean {
+  const mounts = containers.find(one => one.service === name)?.mounts ?? {};
+  return folders.some(({ use, container, host }) => use === 'state' && (mounts[container] ?? host) !== host);
+}

@@ -1,0 +1,120 @@
+import type { Problem } from '../../base/error.ts';
+import { type ClusterView, isFrontend, isSelectedAndReachable } from '../world/cluster-view.ts';
+import { majority } from '../world/gates.ts';
+import {
+  backendsLeftAtAddress,
+  formerAddress,
+  hasRecentHeartbeat,
+  hasTabletsToKeep,
+  movedBackends,
+  movedNodes,
+  possibleFormerRows,
+} from '../world/moved-machines.ts';
+import { renameHostSql, rowEndpoint } from '../world/rows.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { nodeProblem, nodeStep, waveOrNull } from './rule.ts';
+
+/**
+ * Tells StarRocks the new address of a BE's machine, so that the BE keeps its id and its tablets. Registered anew, it
+ * would get another id, and StarRocks deletes the tablets of a BE that it does not know. FEs have no data of their own:
+ * they join anew, and the row with the old address is dropped.
+ */
+export function updateBackendAddresses(v: ClusterView): PlannerDecision | null {
+  const moved = movedBackends(v);
+  // The statement takes an address but no port, so the BEs of one machine move one at a time.
+  const first = moved.filter(({ node }, at) => moved.findIndex(one => one.node.host === node.host) === at);
+  return waveOrNull(
+    'tell StarRocks the new addresses of BEs',
+    first.map(({ node, from }) => {
+      const { address: to } = node.host;
+      const port = node.service.ports.heartbeat_service_port;
+      const reason = from === to ? 'an earlier run was cut off' : `its machine was ${from}`;
+      const statement = { kind: 'moveBackend', host: from, port, to } as const;
+      return nodeStep(node, 'readdress', reason, [{ kind: 'sql', statement }], [{ kind: 'came-here', node: node.key }]);
+    }),
+  );
+}
+
+/** Returns the address changes that a deploy cannot pass on to StarRocks, or whose facts are unclear. */
+export const addressChangeProblems = (v: ClusterView): Problem[] => [
+  ...aliveAtOldAddress(v),
+  ...withOtherPorts(v),
+  ...partlyMovedMachines(v),
+  ...unknownFormerAddress(v),
+  ...withoutLeader(v),
+];
+
+/** Refuses while a node is alive at its old address: a deploy would stop it as if nobody needed it. */
+const aliveAtOldAddress = (v: ClusterView): Problem[] =>
+  movedNodes(v)
+    .filter(({ node, row }) => node.selected && hasRecentHeartbeat(v, row))
+    .map(({ node, row }) =>
+      nodeProblem(
+        node,
+        'E_ADDRESS_ALIVE',
+        `${node.service.name} on ${node.host.address} is registered as ${row.host}, and alive.`,
+        `Write \`address: ${row.host}\` again, and \`ssh: { ssh_host: ${node.host.address} }\` if SSH reaches the machine there. An address changes once the machine no longer has the old one.`,
+      ),
+    );
+
+const withOtherPorts = (v: ClusterView): Problem[] =>
+  v.backends.flatMap(node => {
+    const from =
+      node.row === null && isSelectedAndReachable(node) && hasTabletsToKeep(v, node) ? formerAddress(node) : null;
+    const isKnown = movedNodes(v).some(one => one.node === node);
+    const ports = from === null || isKnown ? [] : backendsLeftAtAddress(v, from).map(row => row.heartbeat_port);
+    if (ports.length === 0) return [];
+    return nodeProblem(
+      node,
+      'E_BE_PORT_MOVED',
+      `${node.service.name} on ${node.host.address} was registered with heartbeat_service_port ${ports.join(' or ')}, but cluster.yaml has another port.`,
+      `Write \`ports: { heartbeat_service_port: ${ports[0]} }\` at this host, and deploy again.`,
+    );
+  });
+
+/** The statement takes an address but no port, so StarRocks might move the BE that should stay. */
+const partlyMovedMachines = (v: ClusterView): Problem[] =>
+  movedNodes(v).flatMap(({ node, row }) => {
+    const others =
+      !isFrontend(node) && isSelectedAndReachable(node) && hasTabletsToKeep(v, node)
+        ? backendsLeftAtAddress(v, row.host)
+        : [];
+    if (others.length === 0) return [];
+    const ports = others.map(one => one.heartbeat_port).join(' and ');
+    return nodeProblem(
+      node,
+      'E_ADDRESS_MOVED',
+      `${node.service.name} on ${node.host.address} was ${row.host}, and this deploy leaves out another BE of that machine: heartbeat_service_port ${ports}.`,
+      'Deploy the new address for all BEs of the machine together. Remove one in a later deploy.',
+    );
+  });
+
+const unknownFormerAddress = (v: ClusterView): Problem[] =>
+  v.backends.filter(isSelectedAndReachable).flatMap(node => {
+    const [row] = possibleFormerRows(v, node);
+    if (row === undefined) return [];
+    return nodeProblem(
+      node,
+      'E_ADDRESS_MOVED',
+      `${node.service.name} on ${node.host.address} has tablets and is not registered. It may be the BE ${rowEndpoint(row)}, which is dead.`,
+      `If it is, run \`${renameHostSql('BACKEND', row.host, 'NAME')}\`, with a host name that all machines know for ${node.host.address}, and deploy again: it keeps its tablets. If not, move its data folder to a safe place.`,
+    );
+  });
+
+/** An FE starts only at the address that its metadata has. */
+function withoutLeader(v: ClusterView): Problem[] {
+  if (v.rows !== null) return [];
+  const voters = v.frontends.filter(
+    ({ service, machine }) => service.role === 'follower' && machine?.fe.state.member !== null,
+  );
+  const moved = voters.filter(node => isSelectedAndReachable(node) && formerAddress(node) !== null);
+  if (voters.length - moved.length >= majority(voters.length)) return [];
+  return moved.map(node =>
+    nodeProblem(
+      node,
+      'E_ADDRESS_MOVED',
+      `No leader answers, and the FE on ${node.host.address} can start only as ${formerAddress(node)}.`,
+      `Give the machine its address ${formerAddress(node)} back, also in cluster.yaml, and deploy. An address can change while other FEs are a majority, as two of three are. If the old address is gone for good, make one FE the only follower in cluster.yaml. Follow StarRocks’ metadata recovery for it, with bdbje_reset_election_group = true in a container of your own, remove that container once the FE leads, and deploy. Or found a new cluster, and \`npm run restore -- all\` brings back a backup.`,
+    ),
+  );
+}

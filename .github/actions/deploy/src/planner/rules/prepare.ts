@@ -1,0 +1,57 @@
+import { groupBy } from '../../base/group-by.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  isContainerRunning,
+  isSelectedAndReachable,
+  isUpToDate,
+  staleFiles,
+} from '../world/cluster-view.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import type { ObservedMachine } from '../world/world.ts';
+import { machineStep, pullOperation, stageOperation, waveOrNull } from './rule.ts';
+import { keepsOldDefinition } from './upgrade.ts';
+import { refreshableFiles } from './without-restart.ts';
+
+/** Uploads files and pulls images everywhere before the first node stops, so that a failure takes no service down. */
+export function uploadFilesAndPullImages(v: ClusterView): PlannerDecision | null {
+  const chosen = [...v.frontends, ...v.backends].filter(isSelectedAndReachable);
+  const hosts = new Set(chosen.filter(node => lacksSomething(v, node)).map(node => node.host));
+  if (hosts.size === 0) return null;
+  const there = groupBy(chosen, node => node.host.address);
+  const steps = v.desired.hosts.flatMap((host): Step[] => {
+    const nodes = there.get(host.address) ?? [];
+    const machine = nodes[0]?.machine;
+    if (machine === null || machine === undefined || !hosts.has(host)) return [];
+    const stale = staleFiles(host, machine);
+    const starting = nodes.filter(node => startsAnew(v, node));
+    const images = [...new Set(starting.map(node => node.service.image))].filter(image => !machine.images[image]);
+    const upload = nodes.some(node => needsUpload(v, node, machine));
+    if (images.length === 0 && !upload) return [];
+    const reasons = [
+      ...(upload ? [stale.length === 1 ? '1 file differs' : `${stale.length} files differ`] : []),
+      ...images.map(image => `${image} is missing`),
+    ];
+    const operations = [...(upload ? [stageOperation(host)] : []), ...images.map(image => pullOperation(host, image))];
+    return [machineStep(host.address, 'prepare', reasons.join(', '), operations)];
+  });
+  return waveOrNull('upload the files and pull the images', steps);
+}
+
+/** This run may start the node, or restart it. */
+const startsAnew = (v: ClusterView, node: ClusterNode): boolean =>
+  !keepsOldDefinition(v, node) && !(isUpToDate(node) && isContainerRunning(node));
+
+function lacksSomething(v: ClusterView, node: ClusterNode): boolean {
+  const { machine, service } = node;
+  if (machine === null) return false;
+  return (startsAnew(v, node) && !machine.images[service.image]) || needsUpload(v, node, machine);
+}
+
+/** Whether this node starts with files that the machine lacks, or files differ there that need no restart. */
+function needsUpload(v: ClusterView, node: ClusterNode, machine: ObservedMachine): boolean {
+  const { host } = node;
+  if (machine.staged.includes(host.digest)) return false;
+  if (!startsAnew(v, node)) return refreshableFiles(v, host, machine).length > 0;
+  return !isUpToDate(node) || staleFiles(host, machine).length > 0;
+}

@@ -1,0 +1,276 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../../base/error.ts';
+import {
+  allBackends,
+  allFrontends,
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  hasLostData,
+  holdsNoTablets,
+  isComputeNode,
+  isNodeDown,
+  isRunningOrRestarting,
+  isSelectedAndReachable,
+  type ReachedMachine,
+  selectedMachines,
+} from '../world/cluster-view.ts';
+import { maxBackendsDown, type SafetyGate, voterRows, whyAnyGateFails } from '../world/gates.ts';
+import { withGracefulExit } from '../world/graceful-exit.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import { blacklistOperations } from './blacklist.ts';
+import { dataMissingProblem } from './lost-disks.ts';
+import { describeUnavailableData, OUTAGE_HINT, outageWithoutOneFollower } from './outage.ts';
+import { startContainerStep } from './repair.ts';
+import {
+  machineStep,
+  planProblem,
+  refuseForNode,
+  refuseIfAny,
+  stopOperation,
+  waitOrPostpone,
+  waveOrNull,
+} from './rule.ts';
+import { needsJoin } from './start-nodes.ts';
+
+/** Whether an earlier run was killed before it had rebooted all its machines. */
+const wasCutOff = (v: ClusterView): boolean =>
+  selectedMachines(v).some(({ machine }) => machine.reboot === 'due' || machine.reboot === 'back');
+
+/** The machines that this run has still to reboot. */
+function toReboot(v: ClusterView): ReachedMachine[] {
+  const all = selectedMachines(v);
+  if (v.memory.rebooting !== undefined) return all.filter(({ machine }) => machine.reboot === 'due');
+  return wasCutOff(v) ? all.filter(({ machine }) => machine.reboot === undefined || machine.reboot === 'due') : all;
+}
+
+/** Refuses a reboot that would fail on one of the machines, before any node stops. */
+export function refuseReboot(v: ClusterView): PlannerDecision | null {
+  return refuseIfAny([
+    ...inMaintenance(v),
+    ...ownMachine(v),
+    ...selectedMachines(v).flatMap(one => [
+      ...rebootRightsProblems(one),
+      ...madeByHand(v, one),
+      ...withoutData(v, one),
+    ]),
+  ]);
+}
+
+const inMaintenance = (v: ClusterView): Problem[] =>
+  v.desired.hosts
+    .filter(host => host.maintenance && v.request.hosts?.has(host.address) === true)
+    .map(({ address }) =>
+      planProblem(
+        'E_MAINTENANCE',
+        address,
+        `${address} is in maintenance, so no run touches it.`,
+        'Reboot it by hand, or take `maintenance: true` out of cluster.yaml first.',
+      ),
+    );
+
+/** The run would end before it could start the nodes of that machine again. */
+function ownMachine(v: ClusterView): Problem[] {
+  const all = toReboot(v);
+  const others = all.filter(({ machine }) => machine.own !== true).map(({ host }) => host.address);
+  return all
+    .filter(({ machine }) => machine.own === true)
+    .map(({ host: { address } }) =>
+      planProblem(
+        'E_OWN_MACHINE',
+        address,
+        `This run works on ${address} itself: a reboot would end it, and the nodes there would stay down.`,
+        `Reboot ${address} from another machine.${others.length === 0 ? '' : ` From here, reboot the others: \`--hosts ${others.join(',')}\`.`}`,
+      ),
+    );
+}
+
+function rebootRightsProblems({ host: { address, ssh } }: ReachedMachine): Problem[] {
+  if (ssh.sudo || ssh.user === 'root') return [];
+  return [
+    planProblem(
+      'E_REBOOT_RIGHTS',
+      address,
+      `The user ${ssh.user} may not reboot ${address}.`,
+      'Log in as root, or set `ssh: { sudo: true }` in cluster.yaml.',
+    ),
+  ];
+}
+
+/** This tool cannot stop such a node in the normal way, and the reboot would cut it off. */
+const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Problem[] =>
+  [...allFrontends(v), ...allBackends(v)]
+    .filter(node => node.host.address === address && node.row !== null && node.container === null && !isNodeDown(node))
+    .map(node =>
+      planProblem(
+        'E_FOREIGN_STARROCKS',
+        address,
+        `${node.service.name} on ${address} runs, but this tool did not start it, so it cannot stop it before the reboot.`,
+        'Take it over first: `npm run repair -- adopt`.',
+      ),
+    );
+
+/** A disk may not be mounted after a reboot. An FE would then copy all metadata to the disk of the system. */
+const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Problem[] =>
+  [
+    ...v.frontends.filter(node => needsJoin(node) && node.machine?.fe.state.member !== null && isNodeDown(node)),
+    ...v.backends.filter(node => node.selected && hasLostData(node)),
+  ]
+    .filter(node => node.host.address === address)
+    .map(dataMissingProblem);
+
+/**
+ * Marks each machine as due before the first one reboots. If this run is killed, the next run reads the marks and
+ * reboots only the remaining machines.
+ */
+export function planReboots(v: ClusterView): PlannerDecision | null {
+  if (v.memory.rebooting !== undefined) return null;
+  const isCutOff = wasCutOff(v);
+  const step = ({ address: host }: CompiledHost) =>
+    machineStep(host, 'track', isCutOff ? 'an interrupted run has left it' : 'requested for this run', [
+      { kind: 'planReboot', host },
+    ]);
+  return waveOrNull(
+    'save which machines are to reboot',
+    toReboot(v).map(({ host }) => step(host)),
+  );
+}
+
+/** The machine that reboots next, if one is left. */
+function nextDue(v: ClusterView): ReachedMachine | undefined {
+  const due = selectedMachines(v).filter(({ machine }) => machine.reboot === 'due');
+  return due.toSorted((a, b) => rank(v, a) - rank(v, b))[0];
+}
+
+/**
+ * Docker does not start containers again that were stopped on purpose. Nodes of the machine that reboots next stay down,
+ * unless the cluster has no leader without them.
+ */
+function startRebooted(v: ClusterView, title: string, nodes: readonly ClusterNode[]): PlannerDecision | null {
+  const next = v.rows === null ? undefined : nextDue(v)?.host;
+  const asleep = nodes.filter(
+    node =>
+      isSelectedAndReachable(node) &&
+      node.container !== null &&
+      !isRunningOrRestarting(node) &&
+      isNodeDown(node) &&
+      node.host !== next,
+  );
+  return waveOrNull(title, asleep.map(startContainerStep));
+}
+
+export const startRebootedFrontends = (v: ClusterView): PlannerDecision | null =>
+  startRebooted(v, 'start FEs', allFrontends(v));
+export const startRebootedBackends = (v: ClusterView): PlannerDecision | null =>
+  startRebooted(v, 'start BEs', allBackends(v));
+
+/** Marks a machine as done only after its nodes are up, so that the run after a killed one still waits for them. */
+export const endReboots = (v: ClusterView): PlannerDecision | null =>
+  waveOrNull(
+    'save which machines have rebooted',
+    selectedMachines(v)
+      .filter(({ machine }) => machine.reboot === 'back')
+      .map(({ host: { address: host } }) =>
+        machineStep(host, 'track', 'all its nodes are alive', [{ kind: 'endReboot', host }]),
+      ),
+  );
+
+/** Reboots one machine if all its nodes may stop together. The leader's machine comes last. */
+export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
+  const next = nextDue(v);
+  if (next === undefined) return null;
+  const { address } = next.host;
+  const frontend = allFrontends(v).find(node => node.host.address === address && node.row !== null);
+  const backends = allBackends(v).filter(node => node.host.address === address && node.row !== null);
+  const outages = outagesOf(v, frontend, backends);
+  const nodes = [...(frontend === undefined ? [] : [frontend]), ...backends];
+  const [first] = nodes;
+  if (first !== undefined && outages.length > 0 && !v.desired.allow_outage) {
+    return refuseForNode(
+      first,
+      'E_OUTAGE',
+      `Rebooting ${address} causes an outage of ${outages.join(' and of ')}.`,
+      OUTAGE_HINT,
+    );
+  }
+  const gates: SafetyGate[] =
+    outages.length > 0
+      ? [{ kind: 'others-healthy', nodes: nodes.map(node => node.key) }]
+      : gatesOf(v, address, frontend, backends);
+  const reason = whyAnyGateFails(gates, v);
+  if (first !== undefined && reason !== null) {
+    return waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped for the reboot');
+  }
+  const { before = '' } = v.request;
+  if (before !== '' && v.memory.rebooting?.includes(address) !== true) {
+    const operation = { kind: 'runCommand', host: address, command: before } as const;
+    return waveOrNull('run your command', [machineStep(address, 'command', before, [operation], gates)]);
+  }
+  const running = backends.filter(isRunningOrRestarting);
+  const stopFrontend =
+    frontend !== undefined && isRunningOrRestarting(frontend)
+      ? withGracefulExit(v, frontend, [stopOperation(frontend)])
+      : [];
+  const stopBackends = running.map(stopOperation);
+  const operations: Step['operations'] = [
+    // systemd would refuse the reboot, and the nodes would have stopped for nothing.
+    { kind: 'awaitInhibitors', host: address },
+    // The FE goes first, because its last queries need the BEs. But a BE waits for a heartbeat, which needs a leader.
+    ...(outages.length > 0
+      ? [...stopBackends, ...stopFrontend]
+      : [...running.flatMap(node => blacklistOperations(v, node)), ...stopFrontend, ...stopBackends]),
+    {
+      kind: 'reboot',
+      host: address,
+      services: nodes.filter(isRunningOrRestarting).map(node => node.service.name),
+    },
+  ];
+  const outage = outages.length > 0 ? outages.join(' and of ') : null;
+  return waveOrNull('reboot a machine', [
+    machineStep(address, 'reboot', 'requested for this run', operations, gates, outage),
+  ]);
+}
+
+/**
+ * Orders the reboots: first machines with a node that is down, then those where the command has run, the leader last.
+ */
+function rank(v: ClusterView, { host: { address } }: ReachedMachine): number {
+  if (v.rows?.leader === address) return 3;
+  const own = [...allFrontends(v), ...allBackends(v)].filter(
+    node => node.host.address === address && node.row !== null,
+  );
+  if (own.some(isNodeDown)) return -2;
+  if (v.memory.rebooting?.includes(address) === true) return -1;
+  return own.some(node => node.row !== null && 'role' in node.row && node.row.role !== 'OBSERVER') ? 1 : 0;
+}
+
+const storing = (backends: readonly BeNode[]): BeNode[] => backends.filter(node => !holdsNoTablets(node));
+
+/** Names the outages that rebooting these nodes' machine causes in any order. Nodes that are down already do not count. */
+function outagesOf(v: ClusterView, frontend: FeNode | undefined, backends: readonly BeNode[]): string[] {
+  const votes = voterRows(v).some(row => row === frontend?.row) && frontend !== undefined && !isNodeDown(frontend);
+  const lost = storing(backends).filter(node => !isNodeDown(node));
+  const replicas = v.desired.default_replication_num;
+  return [
+    votes ? outageWithoutOneFollower(v) : null,
+    lost.length > maxBackendsDown(replicas) ? describeUnavailableData(lost, replicas) : null,
+  ].filter(outage => outage !== null);
+}
+
+/** The gates of a restart, for all nodes of the machine at the same time. */
+function gatesOf(
+  v: ClusterView,
+  address: string,
+  frontend: FeNode | undefined,
+  backends: readonly BeNode[],
+): SafetyGate[] {
+  const keys = (nodes: readonly BeNode[]): string[] => nodes.map(node => node.key);
+  const [data, compute] = [storing(backends), backends.filter(isComputeNode)];
+  return [
+    ...(frontend === undefined ? [] : [{ kind: 'quorum-without', node: frontend.key } as const]),
+    ...(v.rows?.leader === address ? [] : [{ kind: 'leader-elsewhere', address } as const]),
+    ...(data.length === 0 ? [] : [{ kind: 'replicas-without', nodes: keys(data) } as const]),
+    ...(compute.length === 0 ? [] : [{ kind: 'compute-without', nodes: keys(compute) } as const]),
+  ];
+}

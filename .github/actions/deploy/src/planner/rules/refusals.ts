@@ -1,0 +1,355 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../../base/error.ts';
+import { HAS_ROOT_RIGHTS, lacksRoot, NOT_IN_OTHER_CLUSTER } from '../conditions/access.ts';
+import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
+import { CLOCK_AGREES } from '../conditions/clock.ts';
+import { type Condition, evaluateCondition, type MachineTask, refusalsOfResults } from '../conditions/condition.ts';
+import { DOCKER_WORKS } from '../conditions/docker.ts';
+import {
+  buildView,
+  type ClusterNode,
+  type ClusterView,
+  clusterIdOf,
+  dataFitsCluster,
+  isContainerHealthy,
+  isContainerRunning,
+  isRunningOrRestarting,
+  isUpToDate,
+  type ReachedMachine,
+  runsWithoutData,
+  selectedMachines,
+  selectsHost,
+  staleFiles,
+} from '../world/cluster-view.ts';
+import { foldersMovedByHand } from '../world/data-moves.ts';
+import { majority } from '../world/gates.ts';
+import { machineAddressOfRow } from '../world/host-names.ts';
+import { memoize } from '../world/memoize.ts';
+import { hasNoNodes, isTool, nodeServicesOf } from '../world/placement.ts';
+import { renameHostSql } from '../world/rows.ts';
+import { asFailure, type PostponedChange } from '../world/step.ts';
+import { answeredByForeignFe, markerOfOtherCluster, undeclaredRows } from '../world/strangers.ts';
+import type { ObservedMachine, World } from '../world/world.ts';
+import { dataMissingProblem, lostDataProblems, lostStorageProblems } from './lost-disks.ts';
+import { unmovableDataProblems } from './move-data.ts';
+import { addressChangeProblems } from './new-address.ts';
+import { planProblem } from './rule.ts';
+import { versionChange, versionProblems } from './upgrade.ts';
+
+/** @param chosen `selectedMachines` of the view */
+type Refusal = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Problem[];
+
+/** Finds the reasons against a deploy in the observation of one machine. */
+type MachineRefusal = (one: ReachedMachine, v: ClusterView) => readonly Problem[];
+
+/** Returns everything that the planner cannot do safely, or must never do, before any machine is changed. */
+export const deployRefusals = memoize((v: ClusterView): readonly Problem[] => {
+  const all = allDeployProblems(v);
+  if (all.length === 0 || !maySkipMachines(v)) return all;
+  const own = new Set(problemsOfEach(v).flatMap(({ broken, byHand }) => [...broken, ...byHand]));
+  return all.every(one => own.has(one)) ? [] : all;
+});
+
+/** Returns the problems of single machines, which a deploy skips; [] if the whole deploy is refused. */
+export const singleMachineProblems = memoize((v: ClusterView): readonly PostponedChange[] =>
+  maySkipMachines(v) && deployRefusals(v).length === 0
+    ? problemsOfEach(v).flatMap(({ broken, byHand }) => [...broken.map(asFailure), ...byHand])
+    : [],
+);
+
+function allDeployProblems(v: ClusterView): Problem[] {
+  const all = selectedMachines(v);
+  const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
+  // Any other problem of such a machine would be about the other cluster.
+  if (others.length > 0) return others;
+  const chosen = withRoot(all);
+  return movedPortsOnce([...notRoot(v, all), ...DEPLOY_CHECKS.flatMap(refuse => refuse(v, chosen))]);
+}
+
+/** All FEs share their ports, so a changed port is reported once, however many FEs there are. */
+function movedPortsOnce(problems: Problem[]): Problem[] {
+  const moved = problems.filter(({ code }) => code === 'E_FE_PORT_MOVED');
+  const [first] = moved;
+  if (first === undefined || moved.length === 1) return problems;
+  const message = `${first.message} The same is true for ${moved.length - 1} more.`;
+  const once = { ...first, message, detail: moved.map(one => one.message) };
+  return [once, ...problems.filter(one => !moved.includes(one))];
+}
+
+/** Returns the reasons that stop even a repair on the chosen machines. */
+export function repairRefusals(v: ClusterView): Problem[] {
+  const all = selectedMachines(v);
+  const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
+  if (others.length > 0) return others;
+  const chosen = withRoot(all);
+  const ofEach = chosen.flatMap(one => unmetConditions(v, one, [DOCKER_WORKS]));
+  return [
+    ...notRoot(v, all),
+    ...ofEach,
+    ...otherClusterId(v, chosen),
+    ...emptyByAnotherName(v, chosen),
+    ...addressChangeProblems(v),
+    ...lostStorageProblems(v, v.backends),
+    ...startsWithoutData(v).map(dataMissingProblem),
+  ];
+}
+
+/** Returns the chosen nodes whose containers a repair would start with an empty data folder. */
+function startsWithoutData({ request: { intent }, frontends, backends }: ClusterView): ClusterNode[] {
+  const starts = intent === 'start' || intent === 'restart' || intent === 'reboot';
+  return [...frontends, ...backends].filter(
+    node =>
+      node.selected &&
+      ((starts && foldersMovedByHand(node).length > 0) || (intent === 'restart' && runsWithoutData(node))),
+  );
+}
+
+/** Returns the problems of the conditions that the machine fails for its upcoming task, worded as in `doctor`. */
+function unmetConditions(
+  v: ClusterView,
+  { host, machine }: ReachedMachine,
+  conditions: readonly Condition[],
+): readonly Problem[] {
+  const examined = { host, machine, fleet: v };
+  const needed = conditions.filter(({ before, on }) => tasksOf(host, machine, on).some(task => task === before));
+  return refusalsOfResults(
+    host.address,
+    needed.flatMap(condition => evaluateCondition(condition, examined) ?? []),
+  );
+}
+
+/**
+ * A condition for FEs matters only when an FE starts. To start nodes that are down without new files, only `deploy_dir` must
+ * be writable: a broken data disk must not keep the other nodes of the machine down.
+ */
+function tasksOf(host: CompiledHost, machine: ObservedMachine, on: Condition['on']): readonly MachineTask[] {
+  const starts = nodeServicesOf(host).some(({ kind, name, digest }) => {
+    const container = machine.containers.find(({ service }) => service === name);
+    return (on !== 'fe' || kind === 'fe') && (container?.state !== 'running' || container.digest !== digest);
+  });
+  const isClosed = machine.disks.some(({ path, access }) => path === host.deploy_dir && access !== 'writable');
+  const changes = staleFiles(host, machine).length > 0 || (starts && isClosed);
+  return ['anything', ...(changes ? (['change'] as const) : []), ...(starts ? (['start'] as const) : [])];
+}
+
+const withRoot = (all: readonly ReachedMachine[]): ReachedMachine[] =>
+  all.filter(({ host, machine }) => !lacksRoot(host, machine));
+
+interface CachedProblems {
+  readonly host: CompiledHost;
+  readonly leaving: World['leaving'];
+  readonly request: ClusterView['request'];
+  readonly problems: MachineProblems;
+}
+
+interface MachineProblems {
+  /** Problems that may mean that cluster.yaml names the wrong machines. They block the whole deploy. */
+  readonly ofAll: readonly Problem[];
+  /** Faults that block the deploy on this machine only. */
+  readonly broken: readonly Problem[];
+  /** A change of this machine alone that only a person can make. */
+  readonly byHand: readonly Problem[];
+}
+
+/** Cached for each observation of a machine: a plan asks in every wave, and most machines have not changed. */
+const problemCache = new WeakMap<ObservedMachine, CachedProblems>();
+
+const ofMachines: Refusal = (v, chosen) =>
+  chosen.flatMap(one => {
+    const { ofAll, broken, byHand } = ofMachine(one, v);
+    return [...ofAll, ...broken, ...byHand];
+  });
+
+const problemsOfEach = (v: ClusterView): MachineProblems[] =>
+  withRoot(selectedMachines(v)).map(one => ofMachine(one, v));
+
+/**
+ * Whether a deploy may skip machines with problems. It needs every machine while the cluster is founded, has no leader,
+ * or changes its release. Also while a node leaves: its successor must join first, and may be on such a machine.
+ */
+const maySkipMachines = (v: ClusterView): boolean =>
+  v.request.intent === 'converge' &&
+  (v.rows !== null || isElecting(v)) &&
+  versionChange(v) === null &&
+  [...v.leavingFrontends, ...v.leavingBackends].every(node => node.row === null);
+
+/** Whether the FEs find a leader by themselves, as after a restart of the last one. */
+function isElecting({ frontends }: ClusterView): boolean {
+  const voters = frontends.filter(({ service }) => service.role === 'follower');
+  const awake = voters.filter(node => isRunningOrRestarting(node) && node.machine?.fe.state.member != null);
+  return awake.length >= majority(voters.length);
+}
+
+function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
+  const { host, machine } = one;
+  const { request } = v;
+  const { leaving } = v.world;
+  const before = problemCache.get(machine);
+  if (before?.host === host && before.leaving === leaving && before.request === request) return before.problems;
+  // Failed steps on a machine without nodes do not harm the cluster, so only problems that forbid them count.
+  const isNeeded = !hasNoNodes(host) || leaving.some(({ address }) => address === host.address);
+  const undeclared = undeclaredContainers(one, v);
+  const lacking = isNeeded ? unmetConditions(v, one, PER_MACHINE_CONDITIONS) : [];
+  const problems = {
+    ofAll: [...lacking.filter(blocksWholeDeploy), ...undeclared],
+    broken: lacking.filter(one => !blocksWholeDeploy(one)),
+    byHand: isNeeded ? unmovableDataProblems(host, machine, request) : [],
+  };
+  problemCache.set(machine, { host, leaving, request, problems });
+  return problems;
+}
+
+/** Another StarRocks may mean that cluster.yaml names the wrong machines. */
+const blocksWholeDeploy = ({ code }: Problem): boolean => code === 'E_FOREIGN_STARROCKS';
+
+/** Conditions that a normal observation of one machine can decide. */
+const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
+  one => one.asks === null && one.before !== null && one !== NOT_IN_OTHER_CLUSTER && one !== CLOCK_AGREES,
+);
+
+/** One problem for all machines with the same mistake. */
+function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Problem[] {
+  const found = all.filter(({ host, machine }) => lacksRoot(host, machine));
+  const first = new Map(found.map(one => [one.host.ssh.user, one]));
+  return [...first.values()].flatMap(one => {
+    const same = found.filter(({ host }) => host.ssh.user === one.host.ssh.user).map(({ host }) => host.address);
+    return unmetConditions(v, one, [HAS_ROOT_RIGHTS]).map(problem => ({
+      ...problem,
+      host: same.length === 1 ? problem.host : null,
+      message: problem.message.replace(one.host.address, same.join(', ')),
+    }));
+  });
+}
+
+/** Reports only the first clock problem: its sentence names both clocks, and either may be wrong. */
+const clocks: Refusal = (v, chosen) => chosen.flatMap(one => unmetConditions(v, one, [CLOCK_AGREES])).slice(0, 1);
+
+/** Rows that neither cluster.yaml nor its history in git names. */
+const unknownMembers: Refusal = v =>
+  // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
+  (answeredByForeignFe(v) ? [] : undeclaredRows(v)).map(one =>
+    planProblem(one.code, machineAddressOfRow(one), one.message, one.hint),
+  );
+
+/** The FEs of one cluster share their ports, and the leader asks all of them at its own http_port. */
+const movedFrontendPorts: Refusal = v => {
+  // If a single FE is silent, it has just exited and Docker has not noticed yet.
+  const silent = v.frontends.filter(isContainerRunning).every(node => node.answers === false);
+  return v.frontends.flatMap(node => {
+    const { http_port, query_port } = node.service.ports;
+    const hint =
+      'All FEs must use the same ports, so the ports cannot change one FE at a time. Put the old ports back.';
+    // It may be silent on the wanted port because the cluster has just lost its majority.
+    const listens = node.machine?.listeners.some(one => one.port === query_port && one.service === node.service.name);
+    // The FE is healthy on its old ports, and silent on the declared one.
+    if (silent && listens !== true && node.selected && isContainerHealthy(node) && !isUpToDate(node)) {
+      const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
+      return [planProblem('E_FE_PORT_MOVED', node.host.address, message, hint)];
+    }
+    const asked = Number(node.row?.raw['HttpPort'] ?? 0);
+    if (asked <= 0 || asked === http_port) return [];
+    const message = `The FE of ${node.host.address} is registered with http_port ${asked}, and cluster.yaml says ${http_port}.`;
+    return [planProblem('E_FE_PORT_MOVED', node.host.address, message, hint)];
+  });
+};
+
+const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
+  const here = [host, ...v.world.leaving.filter(one => one.address === host.address)];
+  const named = new Set<string>(here.flatMap(nodeServicesOf).map(({ name }) => name));
+  return machine.containers
+    .filter(({ service }) => !named.has(service) && !isTool(service))
+    .map(container =>
+      planProblem(
+        'E_UNDECLARED',
+        host.address,
+        `${container.service} exists on ${host.address}, but it is neither in cluster.yaml nor in its git history.`,
+        'Add it to cluster.yaml, or remove that container by hand if the cluster does not need it.',
+      ),
+    );
+};
+
+const otherClusterId: Refusal = v => {
+  const id = v.rows?.frontends[0]?.cluster_id;
+  if (id === undefined) return [];
+  const foreign = (node: ClusterNode): boolean =>
+    !dataFitsCluster(v, node) && (node.machine === null || markerOfOtherCluster(node.machine, v.desired) === null);
+  return [...v.frontends, ...v.backends]
+    .filter(foreign)
+    .map(node =>
+      planProblem(
+        'E_FOREIGN_CLUSTER_ID',
+        node.host.address,
+        `${node.service.name} on ${node.host.address} has data of cluster id ${clusterIdOf(node)}, but this cluster has id ${id}.`,
+        'Nothing was changed. To let this machine join this cluster, move that data to a safe place by hand.',
+      ),
+    );
+};
+
+/** The start script of an empty BE registers it by the address of cluster.yaml, and the cluster would have it twice. */
+const emptyByAnotherName: Refusal = v =>
+  v.backends.flatMap(({ host, service, machine, row }) => {
+    const data = machine?.be[service.name];
+    if (row?.registered === undefined || data?.storage !== 'empty' || data.member !== null) return [];
+    const rename = renameHostSql('BACKEND', row.registered, host.address);
+    const message = `${service.name} on ${host.address} is registered as ${row.registered}, and has no data there.`;
+    return [
+      planProblem(
+        'E_RENAMED',
+        host.address,
+        message,
+        `Give it the address of cluster.yaml, \`${rename}\`, and deploy.`,
+      ),
+    ];
+  });
+
+const DEPLOY_CHECKS: readonly Refusal[] = [
+  ofMachines,
+  clocks,
+  unknownMembers,
+  movedFrontendPorts,
+  versionProblems,
+  otherClusterId,
+  emptyByAnotherName,
+  addressChangeProblems,
+  lostDataProblems,
+  storageMismatchProblems,
+];
+
+/** Returns the view in which machines with a problem of their own are not selected, so that a deploy skips them. */
+export const withoutBlockedMachines = memoize((v: ClusterView): ClusterView => {
+  const held = new Set(singleMachineProblems(v).map(({ host }) => host));
+  if (held.size === 0) return v;
+  const { desired, world, request, memory } = v;
+  const all = [...desired.hosts, ...world.leaving].map(({ address }) => address);
+  const hosts = all.filter(address => !held.has(address) && selectsHost(request, address));
+  return buildView({ desired, world, memory, request: { ...request, hosts: new Set(hosts) } });
+});
+
+/** An FE exits if its mode is not that of its metadata, and tables stay where they were created. */
+function storageMismatchProblems(v: ClusterView): readonly Problem[] {
+  const wanted = v.desired.shared_data;
+  const founded = v.frontends.find(({ machine }) => machine?.fe.meta === 'whole');
+  const isShared = founded?.machine?.fe.shared_data === true;
+  if (founded !== undefined && isShared !== (wanted !== undefined)) {
+    return [
+      planProblem(
+        'E_OTHER_STORAGE',
+        founded.host.address,
+        isShared
+          ? 'The cluster keeps its data on object storage, but cluster.yaml has no `shared_data`.'
+          : 'The cluster keeps its data on BEs, but cluster.yaml has `shared_data`.',
+        `${isShared ? 'Put `shared_data` back' : 'Delete `shared_data`'}. A cluster cannot change this: found a new one on other machines, and copy the tables.`,
+      ),
+    ];
+  }
+  const there = v.rows?.volume;
+  if (wanted === undefined || there == null || there.location === wanted.location) return [];
+  return [
+    planProblem(
+      'E_OTHER_STORAGE',
+      null,
+      `The cluster keeps its data in ${there.location}, but cluster.yaml says ${wanted.location}.`,
+      'Put the old location back: a deploy moves no data between buckets. For another one, found a new cluster, and copy the tables.',
+    ),
+  ];
+}

@@ -1,0 +1,262 @@
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../../base/error.ts';
+import {
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isComputeNode,
+  isContainerRunning,
+  isNodeDown,
+  isSelectedAndReachable,
+  selectsHost,
+  selectsService,
+} from '../world/cluster-view.ts';
+import { type SafetyGate, voterRows, votesNeededForDrop, whyGateFails } from '../world/gates.ts';
+import { machineAddressOfRow, renamedRows } from '../world/host-names.ts';
+import { rowEndpoint } from '../world/rows.ts';
+import type { SqlStatement } from '../world/sql-operations.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import type { BackendRow, FrontendRow } from '../world/world.ts';
+import { stopFrontendIfQuorumHolds } from './leave.ts';
+import { outageOfRestart } from './outage.ts';
+import {
+  addBackendOperation,
+  frontendStopRank,
+  machineStep,
+  nodeStep,
+  planProblem,
+  refuseForNode,
+  refuseIfAny,
+  restartOperation,
+  stopOperation,
+  waitOrPostpone,
+  waveOrNull,
+} from './rule.ts';
+
+/**
+ * Stops `register` and `drop` where a declared node is registered by a name: they know nodes by their addresses, so it
+ * would be registered twice, or taken out.
+ */
+export function refuseRenamedNodes(v: ClusterView): PlannerDecision | null {
+  const { request } = v;
+  const problems = renamedRows(v)
+    .filter(({ row, nodes, isReplaced }) =>
+      request.intent === 'drop' ? !isReplaced && selectsHost(request, row.host) : nodes.some(node => node.selected),
+    )
+    .map(one => planProblem('E_RENAMED', machineAddressOfRow(one), one.message, one.hint));
+  return refuseIfAny(problems);
+}
+
+/** Registers BEs that run but have no row. */
+export function registerBackends(v: ClusterView): PlannerDecision | null {
+  const lost = v.backends.filter(node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node));
+  return waveOrNull(
+    'register BEs',
+    lost.map(node => nodeStep(node, 'register', 'it runs and is not registered', [addBackendOperation(node)])),
+  );
+}
+
+export const startContainerStep = (node: ClusterNode): Step =>
+  nodeStep(
+    node,
+    'start',
+    `its container is ${node.container?.state}`,
+    [restartOperation(node)],
+    [{ kind: 'already-down', node: node.key }],
+  );
+
+const asleep = (node: ClusterNode): boolean =>
+  isSelectedAndReachable(node) && node.container !== null && !isContainerRunning(node) && isNodeDown(node);
+
+/** Starts all FEs together, because they open their ports only when a majority runs. */
+export const startFrontendsAsTheyAre = (v: ClusterView): PlannerDecision | null =>
+  waveOrNull('start FEs', v.frontends.filter(asleep).map(startContainerStep));
+
+export const startBackendsAsTheyAre = (v: ClusterView): PlannerDecision | null =>
+  waveOrNull('start BEs', v.backends.filter(asleep).map(startContainerStep));
+
+/** Stops the chosen nodes: BEs first, then observers and followers, and the leader last. */
+export function stopSelectedNodes(v: ClusterView): PlannerDecision | null {
+  const whole = v.request.hosts === null && v.request.service === null;
+  const awake = (node: ClusterNode) => isSelectedAndReachable(node) && isContainerRunning(node);
+  const backends = v.backends.filter(awake);
+  const frontends = v.frontends.filter(awake);
+  return whole ? stopAll(v, backends, frontends) : (stopBackend(v, backends) ?? stopFrontend(v, frontends));
+}
+
+const stopStep = (node: ClusterNode, reason: string, gates: readonly SafetyGate[] = []): Step =>
+  nodeStep(node, 'stop', reason, [stopOperation(node)], gates);
+
+/** Stops the whole cluster. All BEs stop first and together, so that none accepts writes that the others miss. */
+function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonly FeNode[]): PlannerDecision | null {
+  const reason = 'the whole cluster is stopped';
+  const stop = (title: string, nodes: readonly ClusterNode[]) =>
+    waveOrNull(
+      title,
+      nodes.map(node => stopStep(node, reason)),
+    );
+  const leader = v.rows?.leader ?? null;
+  const others = frontends.filter(node => node.host.address !== leader);
+  return stop('stop the BEs', backends) ?? stop('stop the other FEs', others) ?? stop('stop the leader', frontends);
+}
+
+/** Stops one BE at a time, because it stays down until somebody starts it. */
+function stopBackend(v: ClusterView, backends: readonly BeNode[]): PlannerDecision | null {
+  const [first] = backends;
+  if (first === undefined) return null;
+  const gate: SafetyGate = { kind: 'replicas-without', nodes: [first.key] };
+  if (!isNodeDown(first) && !isComputeNode(first) && outageOfRestart(v, first) !== null) {
+    return refuseForNode(
+      first,
+      'E_OUTAGE',
+      `Stopping ${first.key} makes its data unavailable: there are too few replicas of each tablet.`,
+      'To stop the whole cluster instead, run stop without choosing hosts.',
+    );
+  }
+  const reason = whyGateFails(gate, v);
+  return reason === null
+    ? waveOrNull('stop a BE', [stopStep(first, 'requested for this run', [gate])])
+    : waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped');
+}
+
+function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDecision | null {
+  const [first] = frontends.toSorted((a, b) => frontendStopRank(v, a) - frontendStopRank(v, b));
+  if (first === undefined) return null;
+  return stopFrontendIfQuorumHolds(v, first, {
+    title: 'stop an FE',
+    reason: 'requested for this run',
+    what: 'stopped',
+  });
+}
+
+/** Drops rows that cluster.yaml does not name, one FE at a time, or nothing if a single row is unsafe to drop. */
+export function dropUndeclaredRows(v: ClusterView): PlannerDecision | null {
+  const { rows } = v;
+  if (rows === null) return null;
+  const declared = declaredRows(v);
+  const { request } = v;
+  const chosen = (row: FrontendRow | BackendRow) => selectsHost(request, row.host) && !declared.has(row);
+  const frontends = selectsService(request, 'starrocks-fe') ? rows.frontends.filter(chosen) : [];
+  const backends = request.service === 'starrocks-fe' ? [] : rows.backends.filter(chosen);
+  const problems = [
+    ...stillDeclared(v),
+    ...frontends.flatMap(row => frontendDropProblems(v, row)),
+    ...backends.flatMap(row => backendDropProblems(v, row)),
+  ];
+  if (problems.length > 0) return { kind: 'blocked', problems };
+  const [first] = frontends;
+  if (first !== undefined) return waveOrNull('drop an FE', [dropFrontend(first)]);
+  return waveOrNull('drop BEs', backends.map(dropBackend));
+}
+
+const declaredRows = (v: ClusterView) => new Set([...v.frontends, ...v.backends].map(node => node.row));
+
+const dropStep = (host: string, service: ServiceName, statement: SqlStatement): Step => ({
+  ...machineStep(host, 'drop', 'it is not in cluster.yaml', [{ kind: 'sql', statement }]),
+  service,
+});
+
+const dropFrontend = ({ host, edit_log_port: port, role }: FrontendRow): Step =>
+  dropStep(host, 'starrocks-fe', { kind: role === 'OBSERVER' ? 'dropObserver' : 'dropFollower', host, port });
+
+const dropBackend = ({ host, heartbeat_port: port, computes }: BackendRow): Step =>
+  computes === true
+    ? dropStep(host, 'starrocks-cn', { kind: 'dropComputeNode', host, port })
+    : dropStep(host, 'starrocks-be', { kind: 'dropBackend', host, port });
+
+/** People who choose a host that is still in cluster.yaml need a deploy, not `drop`. */
+const stillDeclared = (v: ClusterView): Problem[] =>
+  v.desired.hosts
+    .filter(({ address }) => v.request.hosts?.has(address) === true)
+    .filter(({ address }) =>
+      [...v.frontends, ...v.backends].some(node => node.host.address === address && node.row !== null),
+    )
+    .filter(({ address }) => !undeclaredAt(v, address))
+    .map(({ address }) =>
+      planProblem(
+        'E_DECLARED',
+        address,
+        `${address} is in cluster.yaml, so it is not dropped.`,
+        'Remove it from cluster.yaml first.',
+      ),
+    );
+
+const undeclaredAt = (v: ClusterView, address: string): boolean => {
+  const declared = declaredRows(v);
+  const all = [...(v.rows?.frontends ?? []), ...(v.rows?.backends ?? [])];
+  return all.some(row => row.host === address && !declared.has(row));
+};
+
+function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
+  const at = rowEndpoint(row);
+  if (row.host === v.rows?.leader) {
+    return [
+      planProblem(
+        'E_LEADER',
+        row.host,
+        `The FE ${at} is the leader, so it cannot be dropped.`,
+        'Stop its process, so that another FE is elected, and run drop again.',
+      ),
+    ];
+  }
+  if (row.alive) {
+    return [
+      planProblem(
+        'E_STILL_RUNS',
+        row.host,
+        `The FE ${at} still runs. If it is dropped now, it keeps answering from old metadata.`,
+        'Stop its process on that machine, and run drop again.',
+      ),
+    ];
+  }
+  if (row.role === 'OBSERVER') return [];
+  const others = voterRows(v).filter(one => one !== row);
+  const up = others.filter(one => one.alive && one.join).length;
+  const needed = votesNeededForDrop(v);
+  if (up >= needed) return [];
+  return [
+    planProblem(
+      'E_QUORUM',
+      row.host,
+      `Without ${at}, ${up} of ${others.length} followers are up, but a majority needs ${needed}.`,
+      'Start the other followers first.',
+    ),
+  ];
+}
+
+function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
+  if (row.computes === true) return [];
+  const at = rowEndpoint(row);
+  // StarRocks itself refuses only if a tablet has a single replica. Other tablets would keep too few replicas.
+  if (row.tablet_num > 0) {
+    return [
+      planProblem(
+        'E_TABLETS',
+        row.host,
+        `The BE ${at} still holds ${row.tablet_num} tablets, so it cannot be dropped.`,
+        'A deploy drains it (DECOMMISSION) and drops it when none is left.',
+      ),
+    ];
+  }
+  if (row.alive && !row.system_decommissioned) {
+    return [
+      planProblem(
+        'E_STILL_RUNS',
+        row.host,
+        `The BE ${at} still runs and can receive tablets at any moment.`,
+        `Stop its process, or drain it with ALTER SYSTEM DECOMMISSION BACKEND "${at}", and run drop again.`,
+      ),
+    ];
+  }
+  const left = (v.rows?.backends ?? []).filter(one => one !== row && one.alive && one.computes !== true).length;
+  if (left >= v.desired.default_replication_num) return [];
+  return [
+    planProblem(
+      'E_REPLICAS',
+      row.host,
+      `Without ${at}, ${left} BEs are alive, but each tablet needs ${v.desired.default_replication_num} replicas.`,
+      'Start more BEs first.',
+    ),
+  ];
+}

@@ -1,0 +1,422 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { compareReleases, seriesOf } from '#compiler/releases/compare.ts';
+import { downgradeWarning, requiredDetour } from '#compiler/releases/upgrade-path.ts';
+import type { Problem } from '../../base/error.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isComputeNode,
+  isContainerRunning,
+  isNodeUp,
+  isSelectedAndReachable,
+  type MetadataImagePhase,
+  newestMetadataImages,
+  observedReleases,
+  readOnlyView,
+  roleDiffers,
+  unhealthyTabletBaseline,
+  unhealthyTabletsAtRunStart,
+} from '../world/cluster-view.ts';
+import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
+import { memoize } from '../world/memoize.ts';
+import type { Operation } from '../world/operation.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import { sameSwitches, type UpgradeSwitches, type World } from '../world/world.ts';
+import { nodesHeldByOutage, OUTAGE_HINT } from './outage.ts';
+import {
+  machineStep,
+  nodeProblem,
+  nodeStep,
+  observedContainerRef,
+  planProblem,
+  postpone,
+  type RestartStrategy,
+  type Rule,
+  restartWithNewDefinition,
+  waveOrNull,
+} from './rule.ts';
+
+/*
+ * Upgrades change BEs first, downgrades change FEs first (StarRocks' documentation). Rows and containers show what is
+ * left to do; the FEs' machines keep the old settings, so that a later run can restore them.
+ */
+export interface VersionChange {
+  /** `upgrade`: BEs before FEs. `downgrade`: FEs before BEs. No BE is ever older than an FE that talks to it. */
+  readonly direction: 'upgrade' | 'downgrade';
+  /** The running release that is furthest from the declared one. */
+  readonly from: string;
+}
+
+/** The release that a node runs. The row of a silent node may show an older one, so its image tag comes first. */
+const releaseAt = (node: ClusterNode): string | null => {
+  const { told, tagged } = observedReleases(node);
+  return node.answers === true ? (told ?? tagged) : (tagged ?? told);
+};
+
+/** Whether the node still has to change. With the declared image, its row shows the old release until a heartbeat. */
+export function versionDiffers(v: ClusterView, node: ClusterNode): boolean {
+  if (node.container?.image === node.service.image) return false;
+  const release = releaseAt(node);
+  return release !== null && release !== v.desired.version;
+}
+
+const pending = <N extends ClusterNode>(v: ClusterView, nodes: readonly N[]): N[] =>
+  nodes.filter(node => versionDiffers(v, node));
+
+const releasesOf = (v: ClusterView, nodes: readonly ClusterNode[]): string[] =>
+  [...new Set(pending(v, nodes).map(node => releaseAt(node) ?? v.desired.version))].sort(compareReleases);
+
+const isNewer = (v: ClusterView, release: string | undefined): boolean =>
+  release !== undefined && compareReleases(release, v.desired.version) > 0;
+
+/** The part of the release change that is left to do; null if every node runs the declared release. */
+export const versionChange = memoize((v: ClusterView): VersionChange | null => {
+  const releases = releasesOf(v, [...v.frontends, ...v.backends]);
+  const [lowest, highest] = [releases[0], releases.at(-1)];
+  if (lowest === undefined || highest === undefined) return null;
+  // BEs that an interrupted upgrade left newer than declared are a downgrade only if no other node is older.
+  const back = isNewer(v, lowest) || isNewer(v, releasesOf(v, v.frontends).at(-1));
+  return back ? { direction: 'downgrade', from: highest } : { direction: 'upgrade', from: lowest };
+});
+
+/**
+ * Whether the whole release change is postponed, because one node's restart would cause a forbidden outage. A cluster
+ * must not stay between two releases.
+ */
+export const isReleaseChangeHeld = memoize(
+  (v: ClusterView): boolean =>
+    versionChange(v) !== null && [...nodesHeldByOutage(v).keys()].some(node => versionDiffers(v, node)),
+);
+
+const changesNow = (v: ClusterView): boolean => versionChange(v) !== null && !isReleaseChangeHeld(v);
+
+/** Whether the node keeps its old definition, because an outage holds its own restart or the release change. */
+export const keepsOldDefinition = (v: ClusterView, node: ClusterNode): boolean =>
+  isReleaseChangeHeld(v) ? versionDiffers(v, node) : nodesHeldByOutage(v).has(node);
+
+/** Postpones the release change of every node while an outage holds it. */
+export const postponeHeldReleaseChange: Rule = v => {
+  if (!isReleaseChangeHeld(v)) return null;
+  const outage = [...nodesHeldByOutage(v)].find(([node]) => versionDiffers(v, node))?.[1];
+  return postpone(
+    pending<ClusterNode>(v, [...v.frontends, ...v.backends]).map(node =>
+      nodeProblem(
+        node,
+        'E_OUTAGE',
+        `${node.service.name} on ${node.host.address} keeps release ${releaseAt(node)}, because the change to ${v.desired.version} causes an outage of ${outage}.`,
+        OUTAGE_HINT,
+      ),
+    ),
+  );
+};
+
+/** Whether the node may change its release now, or must wait for others. */
+export function mayChangeRelease(v: ClusterView, node: ClusterNode): boolean {
+  const change = versionChange(v);
+  if (change === null || !versionDiffers(v, node)) return true;
+  if (isReleaseChangeHeld(v)) return false;
+  const first = change.direction === 'upgrade' ? v.backends : v.frontends;
+  return pending<ClusterNode>(v, first).length === 0 || first.some(one => one.key === node.key);
+}
+
+/** Returns all reasons why the release cannot change now; [] if it can. */
+export function versionProblems(v: ClusterView): Problem[] {
+  const change = versionChange(v);
+  if (change === null) return [];
+  const { version } = v.desired;
+  const older = pending<ClusterNode>(v, v.backends).find(node => !isNewer(v, releaseAt(node) ?? version));
+  if (change.direction === 'downgrade' && older !== undefined) {
+    const message = `cluster.yaml says ${version}; an FE runs ${change.from}, and ${older.key} runs ${releaseAt(older)}.`;
+    return [
+      planProblem(
+        'E_VERSION_MIXED',
+        older.host.address,
+        message,
+        'Set `starrocks.version` to one of the two running releases and deploy that first.',
+      ),
+    ];
+  }
+  const path = pathProblems(v).map(({ from, why, instead }) =>
+    planProblem('E_VERSION_PATH', null, `StarRocks ${from} cannot change to ${version}: ${why}.`, instead),
+  );
+  const part =
+    v.request.hosts !== null || v.request.service !== null
+      ? [
+          planProblem(
+            'E_VERSION_PART',
+            null,
+            `The change from ${change.from} to ${version} must cover all machines, not only some of them.`,
+            'Deploy to all hosts and services.',
+          ),
+        ]
+      : [];
+  const away = v.desired.hosts
+    .filter(host => v.world.hosts[host.address]?.known !== true)
+    .map(host =>
+      planProblem(
+        'E_VERSION_AWAY',
+        host.address,
+        `The change from ${change.from} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyUnseen(v, host.address)}.`,
+        'Bring that machine back first: a release change covers all machines in a fixed order.',
+      ),
+    );
+  return [
+    ...path,
+    ...part,
+    ...away,
+    ...otherPendingChanges(v).map(what =>
+      planProblem(
+        'E_VERSION_AND_MORE',
+        what.host,
+        `The release changes from ${change.from} to ${version}, and at the same time ${what.does}.`,
+        'Deploy one of these changes first, then the other.',
+      ),
+    ),
+  ];
+}
+
+/** The first reason for each running release that cannot change to the declared one. */
+function pathProblems(v: ClusterView): { readonly from: string; readonly why: string; readonly instead: string }[] {
+  const ways = (['fe', 'be'] as const).flatMap(kind =>
+    releasesOf(v, kind === 'fe' ? v.frontends : v.backends).flatMap(from => {
+      const way = requiredDetour(kind, from, v.desired.version);
+      return way === null ? [] : [{ from, ...way }];
+    }),
+  );
+  const [newest] = releasesOf(v, v.backends).toReversed();
+  const [setting] = v.world.one_way ?? [];
+  if (newest !== undefined && setting !== undefined && isNewer(v, newest)) {
+    const why = `BEs have written data with \`${setting}\`, which ${seriesOf(v.desired.version)} cannot read`;
+    const instead = `Stay on ${seriesOf(newest)}. To go back, found a cluster of the older release, and copy the tables.`;
+    ways.unshift({ from: newest, why, instead });
+  }
+  return ways.filter((way, at) => ways.findIndex(one => one.from === way.from) === at);
+}
+
+function whyUnseen(v: ClusterView, address: string): string {
+  const answer = v.world.hosts[address];
+  return answer === undefined || answer.known ? 'it was not asked' : answer.reason;
+}
+
+/** Other changes in cluster.yaml. They would run in a cluster of two releases, so the release change refuses them. */
+function otherPendingChanges(v: ClusterView): { readonly host: string; readonly does: string }[] {
+  const added = [...v.frontends, ...v.backends].filter(node => node.row === null && node.container === null);
+  // Without a leader, a node on an unreachable machine may still be registered.
+  const leaving = [...v.leavingFrontends, ...v.leavingBackends].filter(node =>
+    v.rows === null ? node.machine === null || node.container !== null : node.row !== null,
+  );
+  const turned = v.frontends.filter(roleDiffers);
+  const moving = [...v.frontends, ...v.backends].filter(
+    node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
+  );
+  const says = (nodes: readonly ClusterNode[], does: string) =>
+    nodes.map(node => ({ host: node.host.address, does: `${node.key} ${does}` }));
+  if (v.rows === null) return says(leaving, 'is to leave');
+  return [
+    ...says(added, 'is to be added'),
+    ...says(leaving, 'is to leave'),
+    ...says(turned, 'is to change its role'),
+    ...says(moving, 'is to move its data'),
+  ];
+}
+
+/** Returns warnings for people who approve a release change: there may be no way back. [] if there is one. */
+export function upgradeWarnings(desired: ClusterJson, world: World): string[] {
+  const v = readOnlyView(desired, world);
+  const [from] = releasesOf(v, v.frontends);
+  const advice = from === undefined ? null : downgradeWarning(from, v.desired.version);
+  return advice === null ? [] : [advice];
+}
+
+/** Brings a node to its declared definition, including a new release. */
+export const restartWithNewRelease =
+  (v: ClusterView): RestartStrategy =>
+  node => {
+    const change = versionChange(v);
+    if (change === null || !versionDiffers(v, node)) return restartWithNewDefinition(v)(node);
+    const { operations } = restartWithNewDefinition(v)(node);
+    const from = releaseAt(node) ?? change.from;
+    const { host, expects } = observedContainerRef(node);
+    // The older release may be unable to read metadata that the newer one has written. This copy is the way back.
+    const copy: Operation = { kind: 'copyMetadata', host, expects, release: from };
+    const before = node.service.kind === 'fe' ? [copy] : [];
+    return {
+      action: isNewer(v, from) ? 'downgrade' : 'upgrade',
+      reason: `${from} becomes ${v.desired.version}`,
+      operations: [...before, ...operations],
+    };
+  };
+
+/** Whether no BE runs the new release yet. Then one BE tries it alone. */
+export function needsCanaryBackend(v: ClusterView): boolean {
+  return versionChange(v) !== null && v.backends.every(node => isComputeNode(node) || versionDiffers(v, node));
+}
+
+const BALANCING_OFF = {
+  tablet_sched_max_scheduling_tablets: '0',
+  tablet_sched_max_balancing_tablets: '0',
+  tablet_sched_disable_balance: 'true',
+  tablet_sched_disable_colocate_balance: 'true',
+} satisfies Partial<UpgradeSwitches>;
+
+/**
+ * Whether an FE must still go back to an older series while a newer FE may lead. An older FE exits at the first journal
+ * entry that it does not know (EditLog.loadJournal), unless a setting lets it skip the entry (downgrade.md).
+ */
+const goesBackASeries = (v: ClusterView): boolean =>
+  releasesOf(v, v.frontends).some(release => isNewer(v, release) && seriesOf(release) !== seriesOf(v.desired.version));
+
+/** The settings from before the release change; null if none are saved. */
+const savedSwitches = (v: ClusterView): UpgradeSwitches | null =>
+  v.frontends.map(node => node.machine?.fe.state.switches ?? null).find(one => one !== null) ?? null;
+
+const readsNewer = (node: FeNode): boolean => node.machine?.fe.state.reads_newer === true;
+
+/** Whether tablet balancing may still be off on an FE. */
+export const isBalancingSuspended = (v: ClusterView): boolean => savedSwitches(v) !== null;
+
+/** Saves the settings on the machines of all FEs, so that a later run can restore them if this one is killed. */
+export const saveUpgradeSwitches: Rule = v => {
+  if (!changesNow(v)) return null;
+  const back = goesBackASeries(v);
+  const before = savedSwitches(v);
+  const lacking = v.frontends.filter(node => isSelectedAndReachable(node) && back && !readsNewer(node));
+  if (lacking.length === 0 && (before !== null || v.backends.length === 0)) return null;
+  const now = before ?? v.world.switches[v.rows?.leader ?? ''];
+  if (now === undefined) {
+    const reason = 'the leader reports its tablet balancing settings';
+    return { kind: 'wait', reason, hosts: [], service: null, limit_seconds: v.desired.timeouts.query };
+  }
+  const unhealthy = before === null ? unhealthyTabletsAtRunStart(v) : unhealthyTabletBaseline(v);
+  return waveOrNull(
+    'save the tablet balancing settings',
+    v.frontends
+      .filter(isSelectedAndReachable)
+      .map(node =>
+        note(node, 'they change during the release change', { switches: now, unhealthy, reads_newer: back }),
+      ),
+  );
+};
+
+const note = (
+  node: FeNode,
+  reason: string,
+  written: Pick<Extract<Operation, { kind: 'writeSwitches' }>, 'switches' | 'unhealthy' | 'reads_newer'>,
+): Step => nodeStep(node, 'note', reason, [{ kind: 'writeSwitches', host: node.host.address, ...written }]);
+
+/**
+ * Switches balancing off, so that the cluster does not copy the tablets of a BE that only restarts. An FE forgets this
+ * when it restarts, so the rule repeats it. Unhealthy tablets may be repaired before the next node restarts.
+ */
+export const suspendBalancing: Rule = v => {
+  const before = savedSwitches(v);
+  if (!changesNow(v) || before === null) return null;
+  const silent = v.frontends.filter(
+    node =>
+      isNodeUp(node, v.memory) && v.world.switches[node.host.address] === undefined && isSelectedAndReachable(node),
+  );
+  if (silent.length > 0) {
+    const hosts = silent.map(node => node.host.address);
+    const reason = `${hosts.join(', ')} report their tablet balancing settings`;
+    return { kind: 'wait', reason, hosts, service: 'starrocks-fe', limit_seconds: v.desired.timeouts.query };
+  }
+  const name = 'tablet_sched_max_scheduling_tablets';
+  const healing = (v.rows?.unhealthy_tablets ?? 0) > unhealthyTabletBaseline(v);
+  const wanted = { ...whileReleasesDiffer(v, before), ...BALANCING_OFF, ...(healing && { [name]: before[name] }) };
+  return switchTo(v, 'hold', wanted, healing ? 'allow tablet repair' : 'switch tablet balancing and cloning off');
+};
+
+/** A newer FE may lead until the last FE has gone back, so older ones must skip unknown journal entries. */
+const whileReleasesDiffer = (v: ClusterView, before: UpgradeSwitches): UpgradeSwitches =>
+  goesBackASeries(v) || v.frontends.some(readsNewer)
+    ? { ...before, metadata_ignore_unknown_operation_type: 'true' }
+    : before;
+
+function switchTo(
+  v: ClusterView,
+  action: 'hold' | 'resume',
+  wanted: UpgradeSwitches,
+  title: string,
+): PlannerDecision | null {
+  if (Object.values(v.world.switches).every(one => sameSwitches(one, wanted))) return null;
+  const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches: wanted } }];
+  return waveOrNull(title, [machineStep(null, action, title, operations)]);
+}
+
+/** A running FE that does not report its settings may still have balancing off. A stopped FE forgets them by itself. */
+const isAsBefore = (v: ClusterView, node: FeNode, before: UpgradeSwitches): boolean => {
+  const now = v.world.switches[node.host.address];
+  return now === undefined ? !isContainerRunning(node) : sameSwitches(now, before);
+};
+
+/** Restores balancing before it deletes the saved settings, so that the next run can finish if this one is killed. */
+export const restoreBalancing: Rule = v => {
+  const before = savedSwitches(v);
+  if (before === null) return null;
+  // Some FEs have yet to go back. One of them may become the leader, so the older FEs must still read its journal.
+  const reads_newer = versionChange(v) !== null && v.frontends.some(readsNewer);
+  const wanted = reads_newer ? whileReleasesDiffer(v, before) : before;
+  const told = switchTo(v, 'resume', wanted, 'restore tablet balancing and cloning');
+  if (told !== null) return told;
+  const written = v.frontends.filter(
+    node => isSelectedAndReachable(node) && node.machine?.fe.state.switches != null && isAsBefore(v, node, wanted),
+  );
+  return waveOrNull(
+    'forget the saved balancing settings',
+    written.map(node => note(node, 'they are restored', { switches: null, unhealthy: null, reads_newer })),
+  );
+};
+
+export const restoreBalancingAfterReleaseChange: Rule = v => (changesNow(v) ? null : restoreBalancing(v));
+
+/**
+ * A newer release that cannot replay the journal starts from this image. The image is written before any node changes
+ * its release, so that unwritable metadata stops the deploy while nothing has changed.
+ */
+export const createImageBeforeReleaseChange: Rule = v => {
+  const changing = pending(v, v.frontends);
+  return changing.length === 0 || isReleaseChangeHeld(v)
+    ? null
+    : imageOn(v, changing, 'before', 'before the first node changes its release');
+};
+
+/** A new image replaces the journal entries of the newer release, so that older FEs no longer have to skip them. */
+export const createImageAfterDowngrade: Rule = v =>
+  versionChange(v) === null && v.frontends.some(readsNewer)
+    ? imageOn(v, v.frontends, 'after', 'every FE is back at the older release')
+    : null;
+
+function imageOn(
+  v: ClusterView,
+  frontends: readonly FeNode[],
+  when: MetadataImagePhase,
+  reason: string,
+): PlannerDecision | null {
+  const asked = v.memory.images?.[when];
+  if (asked === undefined) {
+    const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', when } }];
+    return waveOrNull('write the metadata as an image', [machineStep(null, 'image', reason, operations)]);
+  }
+  const behind = (which: number): string[] =>
+    frontends.flatMap(node => {
+      const before = asked[node.host.address]?.[which];
+      if (before === undefined || !isNodeUp(node, v.memory)) return [];
+      const now = node.machine === null ? -1 : (newestMetadataImages(node.machine.fe)[which] ?? -1);
+      return now > before ? [] : [node.host.address];
+    });
+  const wait = (hosts: readonly string[], what: string, limit_seconds: number) => ({
+    kind: 'wait' as const,
+    reason: `the new image of ${what} is on ${hosts.join(', ')}`,
+    hosts,
+    service: 'starrocks-fe' as const,
+    limit_seconds,
+  });
+  const [metadata, storage] = [behind(0), behind(1)];
+  if (metadata.length > 0) return wait(metadata, 'the metadata', v.desired.timeouts.image);
+  const second = wait(storage, 'the object storage', STORAGE_IMAGE_SECONDS);
+  return storage.length === 0 || v.memory.spared?.includes(second.reason) ? null : { ...second, optional: true };
+}
+
+/** FEs write this image within a minute, but only if something has changed since the one before. */
+const STORAGE_IMAGE_SECONDS = 90;

@@ -1,0 +1,437 @@
+import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/compare.ts';
+import { groupBy } from '../../base/group-by.ts';
+import type { Intent } from '../../base/verbs.ts';
+import { blacklistedIds, blacklistingsOf } from './blacklists.ts';
+import { hasHeartbeatSince, missesHeartbeats, newestHeartbeat } from './liveness.ts';
+import { memoize } from './memoize.ts';
+import { backendPlacementOf, isComputeService, type Placement, placementsOf } from './placement.ts';
+import { isVoter } from './rows.ts';
+import {
+  type BackendRow,
+  type ClusterRows,
+  type Container,
+  type FeData,
+  type FrontendRow,
+  type MachinesByAddress,
+  nodeAnswers,
+  nodeKey,
+  type ObservedMachine,
+  reachedMachines,
+  type World,
+} from './world.ts';
+
+/** The task of a run, and the part of the cluster that the person has selected for it. */
+export interface RunRequest {
+  /** Addresses this run may change, or null for all. */
+  readonly hosts: ReadonlySet<string> | null;
+  /** The only service that the run may change on these hosts, or null for all. */
+  readonly service: ServiceName | null;
+  readonly intent: Intent;
+  /** Only for `reboot`: a shell command for each machine, before anything stops there. */
+  readonly before?: string;
+}
+
+/** The request of a deploy: everything, on all machines. */
+export const FULL_DEPLOY: RunRequest = { hosts: null, service: null, intent: 'converge' };
+
+export const selectsHost = ({ hosts }: RunRequest, address: string): boolean => hosts === null || hosts.has(address);
+
+export const selectsService = ({ service }: RunRequest, name: ServiceName | null): boolean =>
+  service === null || service === name;
+
+/** The facts that a run remembers about its own steps, because the rows look the same during a whole restart. */
+export interface RunMemory {
+  /** By node key: the start time in the node's row right before this run started the node. */
+  readonly started: Readonly<Record<string, { readonly start_time: string | null }>>;
+  /** UnhealthyTabletNum before this run's first step. */
+  readonly unhealthy_before: number | null;
+  /** Ids of the BEs that were dead or blacklisted before this run's first step. */
+  readonly dead_before?: ReadonlySet<string>;
+  /** The FEs' newest metadata images at the moments when this run asked for a new one; absent if it has not asked. */
+  readonly images?: Readonly<Partial<Record<MetadataImagePhase, Images>>>;
+  /** Reasons of waits that timed out, and keys of tools that failed: the run goes on without them. */
+  readonly spared?: readonly string[];
+  /** Machines on which this run has run the `before` command; absent until the run has saved which ones it reboots. */
+  readonly rebooting?: readonly string[];
+  /** Values of settings that this run has given to one node first. If that node fails, the run ends. */
+  readonly tried?: readonly string[];
+}
+
+/** The memory of a run in progress, which updates it. */
+export interface MutableRunMemory extends RunMemory {
+  readonly started: Record<string, { readonly start_time: string | null }>;
+  images?: NonNullable<RunMemory['images']>;
+  spared?: readonly string[];
+  rebooting?: readonly string[];
+  tried?: readonly string[];
+}
+
+/** The memory of a run that begins in this world. */
+export function initialRunMemory(world: World): MutableRunMemory {
+  const rows = world.cluster.known ? world.cluster.value : null;
+  const listed = blacklistedIds(world);
+  const dead =
+    rows?.backends.filter(({ id, alive, computes }) => (!alive || listed.has(id)) && computes !== true) ?? [];
+  return {
+    started: {},
+    // A BE that starts without a disk misses replicas until they are copied. No other BE may restart before that.
+    unhealthy_before: lacksDisk(world) ? 0 : (rows?.unhealthy_tablets ?? null),
+    dead_before: new Set(dead.map(({ id }) => id)),
+  };
+}
+
+const lacksDisk = ({ hosts }: World): boolean =>
+  Object.values(hosts).some(
+    machine => machine.known && Object.values(machine.value.be).some(data => data?.lost !== undefined),
+  );
+
+/** `before`: before any node changes its release. `after`: after all FEs have gone back to an older release. */
+export type MetadataImagePhase = 'before' | 'after';
+
+/** The journal ids of the newest metadata images, by address of the FE. */
+type Images = Readonly<Record<string, readonly number[]>>;
+
+/**
+ * Journal ids of the newest images of the metadata, -1 where there is none. An FE of a cluster on object storage has a
+ * second one, about that storage.
+ */
+export const newestMetadataImages = ({ image, shared_data, storage_image }: FeData): readonly number[] => [
+  image ?? -1,
+  ...(shared_data ? [storage_image ?? -1] : []),
+];
+
+/** Covers only the FEs that answer, because the leader sends a new image to no other. */
+export const metadataImagesByFrontend = (world: World): Images =>
+  Object.fromEntries(
+    Object.entries(world.hosts).flatMap(([address, machine]) => {
+      const hears = nodeAnswers(world.answers, nodeKey(address, 'starrocks-fe'));
+      return hears && machine.known ? [[address, newestMetadataImages(machine.value.fe)]] : [];
+    }),
+  );
+
+export interface PlannerInput {
+  readonly desired: ClusterJson;
+  readonly world: World;
+  readonly request: RunRequest;
+  readonly memory: RunMemory;
+}
+
+/** One declared FE or BE, with all that is known of it. */
+export interface ClusterNode {
+  readonly key: string;
+  readonly host: CompiledHost;
+  readonly service: FeService | BeService;
+  /** null: the machine did not answer or is in maintenance. */
+  readonly machine: ObservedMachine | null;
+  /** The machine on which the leader runs; null where it is unknown. */
+  readonly leader: ObservedMachine | null;
+  readonly container: Container | null;
+  readonly row: FrontendRow | BackendRow | null;
+  /** Whether the node answers a direct request; null if that is unknown. */
+  readonly answers: boolean | null;
+  /** The leader has missed its recent heartbeats, but not those of other nodes. */
+  readonly unheard: boolean;
+  readonly selected: boolean;
+}
+
+export interface FeNode extends ClusterNode {
+  readonly service: FeService;
+  readonly row: FrontendRow | null;
+}
+
+export interface BeNode extends ClusterNode {
+  readonly service: BeService;
+  readonly row: BackendRow | null;
+}
+
+/** The planner's input, with each node joined to its machine, container and row. Every rule reads this. */
+export interface ClusterView extends PlannerInput {
+  readonly machines: MachinesByAddress;
+  readonly rows: ClusterRows | null;
+  readonly frontends: readonly FeNode[];
+  readonly backends: readonly BeNode[];
+  /** Nodes that cluster.yaml no longer names, until their rows and containers are gone. */
+  readonly leavingFrontends: readonly FeNode[];
+  readonly leavingBackends: readonly BeNode[];
+}
+
+/** Returns the view of the whole cluster for a reader that has changed nothing. */
+export const readOnlyView = (desired: ClusterJson, world: World): ClusterView =>
+  buildView({ desired, world, request: FULL_DEPLOY, memory: EMPTY_RUN_MEMORY });
+
+export const EMPTY_RUN_MEMORY: RunMemory = { started: {}, unhealthy_before: null };
+
+/** Returns the declared FEs and the leaving ones, which may still vote. */
+export const allFrontends = (v: ClusterView): readonly FeNode[] => [...v.frontends, ...v.leavingFrontends];
+
+/** Returns the declared BEs and the leaving ones, which may still hold replicas. */
+export const allBackends = (v: ClusterView): readonly BeNode[] => [...v.backends, ...v.leavingBackends];
+
+export const isFrontend = (node: FeNode | BeNode): node is FeNode => node.service.kind === 'fe';
+
+/** A declared host, and the observation of its machine. */
+export interface ReachedMachine {
+  readonly host: CompiledHost;
+  readonly machine: ObservedMachine;
+}
+
+/** Machines that answered and that this run may change. */
+export function selectedMachines({ desired, machines, request }: ClusterView): ReachedMachine[] {
+  const found: ReachedMachine[] = [];
+  for (const host of desired.hosts) {
+    const machine = machines.get(host.address);
+    if (machine !== undefined && !host.maintenance && selectsHost(request, host.address)) found.push({ host, machine });
+  }
+  return found;
+}
+
+const NO_ROWS = { frontends: [], backends: [] };
+const frontendRows = memoize((rows: ClusterRows['frontends']) => groupBy(rows, row => row.host));
+const backendRows = memoize((rows: ClusterRows['backends']) => groupBy(rows, row => row.host));
+
+export function buildView(situation: PlannerInput): ClusterView {
+  const { desired, world, request } = situation;
+  const rows = world.cluster.known ? world.cluster.value : null;
+  const { frontends, backends } = rows ?? NO_ROWS;
+  const machines = reachedMachines(world.hosts);
+  const [feRows, beRows] = [frontendRows(frontends), backendRows(backends)];
+  const [feNewest, beNewest] = [newestHeartbeat(frontends), newestHeartbeat(backends)];
+  const leader = machines.get(rows?.leader ?? '') ?? null;
+  const node = <S extends ClusterNode['service'], R extends FrontendRow | BackendRow>(
+    { host, service, key }: Placement<S>,
+    row: R | null,
+    newest: string | null,
+  ) => {
+    const { name } = service;
+    const machine = machines.get(host.address) ?? null;
+    const answers = world.answers[key];
+    return {
+      key,
+      host,
+      service,
+      machine,
+      leader,
+      row,
+      unheard: row !== null && missesHeartbeats(row, newest),
+      container: machine?.containers.find(container => container.service === name) ?? null,
+      answers: answers?.known === true ? answers.value : null,
+      selected: !host.maintenance && selectsHost(request, host.address) && selectsService(request, name),
+    };
+  };
+  const frontend = (place: Placement<FeService>): FeNode => {
+    const port = place.service.ports.edit_log_port;
+    const row = feRows.get(place.host.address)?.find(one => one.edit_log_port === port) ?? null;
+    return node(place, row, feNewest);
+  };
+  const backend = (place: Placement<BeService>): BeNode => {
+    const port = place.service.ports.heartbeat_service_port;
+    const row = beRows.get(place.host.address)?.find(one => one.heartbeat_port === port) ?? null;
+    return node(place, row, beNewest);
+  };
+  const declared = placementsOf(desired.hosts);
+  const leaving = placementsOf(world.leaving);
+  return {
+    ...situation,
+    machines,
+    rows,
+    frontends: declared.frontends.map(frontend),
+    backends: declared.backends.map(backend),
+    leavingFrontends: leaving.frontends.map(frontend),
+    leavingBackends: leaving.backends.map(backend),
+  };
+}
+
+/**
+ * Returns UnhealthyTabletNum from before this run's first step; null if unknown. Returns 0 once a BE is back that was
+ * dead or blacklisted then: it lacks replicas until they are copied, and the other BEs are needed meanwhile.
+ */
+export function unhealthyTabletsAtRunStart({ memory, rows, world }: ClusterView): number | null {
+  const listed = blacklistedIds(world);
+  const isBack =
+    rows?.backends.some(({ id, alive }) => alive && !listed.has(id) && memory.dead_before?.has(id)) ?? false;
+  return isBack ? 0 : memory.unhealthy_before;
+}
+
+/**
+ * Returns UnhealthyTabletNum from before any change: a restart tolerates that many. During a release change, this is
+ * the number that its first run saved: otherwise a later run would accept the unhealthy tablets that a killed run has
+ * left.
+ */
+export const unhealthyTabletBaseline = memoize(
+  (v: ClusterView): number =>
+    v.frontends.find(node => node.machine?.fe.state.unhealthy !== undefined)?.machine?.fe.state.unhealthy ??
+    unhealthyTabletsAtRunStart(v) ??
+    0,
+);
+
+/** Rows of BEs that neither cluster.yaml nor its history in git names. */
+export const undeclaredBackendRows = memoize(({ rows, desired, world }: ClusterView): readonly BackendRow[] => {
+  const places = [placementsOf(desired.hosts), placementsOf(world.leaving)];
+  return rows?.backends.filter(row => places.every(those => backendPlacementOf(those, row) === undefined)) ?? [];
+});
+
+/** Returns the declared BEs that are not up. The result is cached, so the view's memory must not change afterwards. */
+export const unhealthyBackends = memoize((v: ClusterView): readonly BeNode[] =>
+  v.backends.filter(node => !isNodeUp(node, v.memory)),
+);
+
+/** BEs and compute nodes that some FE does not use. For its clients, they are down. */
+export const blacklistedBackends = memoize((v: ClusterView): readonly BeNode[] =>
+  allBackends(v).filter(node => blacklistingsOf(v.world, node).length > 0),
+);
+
+/** Whether this run may change the node, and its machine has answered. */
+export const isSelectedAndReachable = (node: ClusterNode): boolean => node.selected && node.machine !== null;
+
+/** Whether the node's container has the declared definition. */
+export const isUpToDate = (node: ClusterNode): boolean => node.container?.digest === node.service.digest;
+
+/** Whether the node's container has an outdated definition, and this run may restart it. */
+export const needsNewDefinition = (node: ClusterNode): boolean =>
+  isSelectedAndReachable(node) && node.container !== null && !isUpToDate(node);
+
+export const isContainerRunning = (node: Pick<ClusterNode, 'container'>): boolean =>
+  node.container?.state === 'running';
+
+/** Whether the container runs, or Docker restarts it whenever it exits. Starting it again would not help. */
+export const isRunningOrRestarting = (node: Pick<ClusterNode, 'container'>): boolean =>
+  isContainerRunning(node) || node.container?.state === 'restarting';
+
+/** Whether the FE does not answer, and has the metadata of a founding or join that was never seen to finish. */
+export const hasUnfinishedJoin = ({ machine, service, answers }: ClusterNode): boolean => {
+  const fe = service.kind === 'fe' ? machine?.fe : null;
+  return answers !== true && (fe?.meta === 'partial' || (fe?.meta === 'whole' && fe.state.joining));
+};
+
+/** Whether the FE may be founding or joining right now. Its start script records it if that was interrupted. */
+export const mayBeJoining = (node: ClusterNode): boolean =>
+  hasUnfinishedJoin(node) && isRunningOrRestarting(node) && node.machine?.fe.state.refused !== true;
+
+/**
+ * Whether the node is known not to work, so that touching it makes nothing worse. A silent node with a healthy
+ * container is not down: it works, and was only asked at the wrong port.
+ */
+export const isNodeDown = (node: ClusterNode): boolean =>
+  node.machine !== null &&
+  node.answers !== true &&
+  (!isContainerRunning(node) || (node.answers === false && !isContainerHealthy(node)));
+
+export const isContainerHealthy = (node: ClusterNode): boolean =>
+  isContainerRunning(node) && node.container?.health === 'healthy';
+
+/**
+ * Whether the node works: the leader shows it alive with a recent heartbeat, it answers, and it has its data. If this
+ * run has started the node, the row must also be newer than that start.
+ */
+export function isNodeUp(node: ClusterNode, memory: RunMemory): boolean {
+  const { row } = node;
+  if (row === null || !row.alive || node.answers !== true) return false;
+  if (node.unheard) return false;
+  if (hasLostData(node)) return false;
+  if ('join' in row && !row.join) return false;
+  const before = memory.started[node.key];
+  // This run has not started the node, or the node was not alive before: being alive now is enough.
+  if (before === undefined || before.start_time === null) return true;
+  // Alive and Join stay true through a whole restart (seen on a real FE): only a newer start time says that the node is
+  // back. It comes with the answer to a heartbeat, and is by the node's clock: the leader's may be behind it.
+  const start = rowStartTime(row);
+  return (start !== null && start > before.start_time) || heardAgain(node, row);
+}
+
+/** A BE whose clock was set back keeps its old start time until the clock catches up (ComputeNode.handleHbResponse). */
+const heardAgain = ({ container, machine, leader }: ClusterNode, row: FrontendRow | BackendRow): boolean =>
+  container !== null &&
+  machine !== null &&
+  leader !== null &&
+  hasHeartbeatSince(row, container.started_at, { node: machine.clock_skew_ms, leader: leader.clock_skew_ms });
+
+/** Returns the storage folders of a BE that had data and are empty now. Newly declared folders do not count. */
+export function lostFolders({ machine, service }: ClusterNode): readonly string[] {
+  const data = machine?.be[service.name];
+  if (data?.lost !== undefined) return data.lost.map(({ path }) => path);
+  // A machine that only remembers its cluster does not say which folders had data: all of them are empty then.
+  const isEmptied = data?.storage === 'empty' && data.member !== null;
+  return isEmptied ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host) : [];
+}
+
+export const hasLostData = (node: ClusterNode): boolean => lostFolders(node).length > 0;
+
+/** A running BE does not notice an emptied folder: it stays alive, and queries that read there fail (seen on a real BE). */
+export const runsWithoutData = (node: ClusterNode): boolean => node.answers === true && hasLostData(node);
+
+/** Whether the BE was a member of a cluster and its storage is empty: a disk is not mounted, or the data is lost. */
+export function hasLostAllStorage({ selected, machine, service, answers }: BeNode): boolean {
+  const data = machine?.be[service.name];
+  return selected && answers !== true && data?.storage === 'empty' && data.member !== null;
+}
+
+/** Whether no deploy has reached the node yet: it has neither a container nor data, and never was a member. */
+export function neverRan({ machine, service, container, row }: ClusterNode): boolean {
+  if (machine === null || container !== null || row !== null) return false;
+  if (machine.by_hand.some(one => one.service === service.name)) return false;
+  if (service.kind === 'fe') return machine.fe.meta === 'empty' && machine.fe.state.member === null;
+  const data = machine.be[service.name];
+  return data === undefined || (data.storage === 'empty' && data.member === null);
+}
+
+/** A compute node never holds tablets. */
+export const isComputeNode = ({ service }: BeNode): boolean => isComputeService(service);
+
+/** Whether this is a compute node or a fully drained BE, so that no tablet suffers while it is down. */
+export const holdsNoTablets = (node: BeNode): boolean =>
+  isComputeNode(node) || (node.row?.system_decommissioned === true && node.row.tablet_num === 0);
+
+/**
+ * Whether some storage folders of the BE have lost their data, and others have not. Its start script refuses to start
+ * it.
+ */
+export function hasLostSomeStorage({ selected, machine, service, answers }: BeNode): boolean {
+  const data = machine?.be[service.name];
+  return selected && answers !== true && data?.storage === 'partial' && data.lost !== undefined;
+}
+
+/** Returns the id of the cluster that the node's data belongs to; null or '' if it has none. */
+export function clusterIdOf({ machine, service }: ClusterNode): string | null {
+  if (service.kind === 'fe') return machine?.fe.cluster_id ?? machine?.fe.state.member ?? null;
+  const data = machine?.be[service.name];
+  return data?.cluster_id ?? data?.member ?? null;
+}
+
+/** Whether the node has no data, or data of the cluster whose leader answers. */
+export const dataFitsCluster = ({ rows }: ClusterView, node: ClusterNode): boolean =>
+  [null, '', rows?.frontends[0]?.cluster_id].includes(clusterIdOf(node));
+
+/** Whether the FE is registered with another role than cluster.yaml declares. */
+export const roleDiffers = ({ row, service }: Pick<FeNode, 'row' | 'service'>): boolean =>
+  row !== null && (row.role === 'OBSERVER') !== (service.role === 'observer');
+
+/** Returns the release in the node's row (`told`) and in its image tag (`tagged`); each is null if unknown. */
+export const observedReleases = ({ row, container }: ClusterNode) => ({
+  told: row?.version == null ? null : releaseWithoutBuild(row.version),
+  tagged: container === null ? null : releaseOfImage(container.image),
+});
+
+export const rowStartTime = (row: FrontendRow | BackendRow): string | null =>
+  'start_time' in row ? row.start_time : row.last_start_time;
+
+/** Cached for each observation of a machine, because several rules ask in every wave. */
+const staleOf = new WeakMap<ObservedMachine, { readonly host: CompiledHost; readonly paths: readonly string[] }>();
+
+/** Paths of the host whose bytes differ from the compiled ones. */
+export function staleFiles(host: CompiledHost, machine: ObservedMachine): readonly string[] {
+  const found = staleOf.get(machine);
+  if (found?.host === host) return found.paths;
+  const paths = host.files.filter(file => machine.files[file.path] !== file.sha256).map(file => file.path);
+  staleOf.set(machine, { host, paths });
+  return paths;
+}
+
+/** Returns the addresses of the other FEs that a machine should know: the followers that have joined. */
+export function peerFrontendsFor(v: ClusterView, address: string): string[] {
+  const met = v.rows?.frontends.filter(isVoter) ?? [];
+  return met
+    .map(row => row.host)
+    .filter(host => host !== address)
+    .sort();
+}

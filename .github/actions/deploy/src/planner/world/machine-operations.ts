@@ -1,0 +1,440 @@
+import {
+  type ClusterJson,
+  type CompiledHost,
+  type ServiceName,
+  TOOL_DATA_FOLDERS,
+} from '#compiler/contract/cluster-json.ts';
+import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
+import type { DataMove } from './data-moves.ts';
+import type { SafetyGate } from './gates.ts';
+import { memoize } from './memoize.ts';
+import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './placement.ts';
+import {
+  type BeData,
+  type Container,
+  type DataCopy,
+  nodeKey,
+  type ObservedMachine,
+  type UpgradeSwitches,
+} from './world.ts';
+
+/** One kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
+interface MachineOperationKind<Fields> {
+  /**
+   * A phrase such as `starting`, for "in the middle of …" and "… failed on". The service's name, if any, follows it.
+   */
+  readonly text: string;
+  /** Returns the machine after the operation. */
+  readonly after: (machine: ObservedMachine, operation: Fields & OnHost, desired: ClusterJson) => ObservedMachine;
+  /** Returns the intermediate states in which a broken connection can leave the machine. */
+  readonly between?: (
+    machine: ObservedMachine,
+    operation: Fields & OnHost,
+    desired: ClusterJson,
+  ) => readonly ObservedMachine[];
+  /** The operation stops its service (copyMetadata: the FE), even if only for a moment. */
+  readonly stops?: true;
+  /** Returns the gate that must hold right before the operation, in whichever step it occurs. */
+  readonly gate?: (operation: Fields & OnHost) => SafetyGate;
+  /** Absent if the operation may be repeated, because it checks the machine before it acts. */
+  readonly repeatable?: false;
+}
+
+interface OnHost {
+  readonly host: string;
+}
+
+interface OnService {
+  readonly service: ServiceName;
+}
+
+interface OnContainer extends OnService {
+  /** Digest of the container that the plan saw. The host refuses any other one. */
+  readonly expects: string;
+}
+
+interface OnProcess extends OnContainer {
+  /** Start time of the observed process. The host refuses if the process has started again since. */
+  readonly started_at: string;
+}
+
+interface Stops {
+  /** An FE finishes its queries before it stops. If it does not, it is stopped all the same. */
+  readonly graceful?: true;
+}
+
+/** Returns its argument. It only lets the type checker infer the fields of each kind of operation. */
+const kind = <Fields = unknown>(one: MachineOperationKind<Fields>) => one;
+
+/**
+ * Everything that a run can do to a machine. None of it deletes a data or metadata folder. `remote/machine/` has the
+ * arguments of each kind, and in files.sh or containers.sh a function that carries it out.
+ */
+export const machineOperations = {
+  /** Upload the host's compiled folder beside the running files. No file moves into place yet. */
+  stage: kind<{ readonly digest: string }>({
+    text: 'uploading files',
+    after: (machine, { digest }) => ({ ...machine, staged: [...new Set([...machine.staged, digest])] }),
+  }),
+  pull: kind<{ readonly image: string }>({
+    text: 'pulling the image',
+    after: (machine, { image }) => ({ ...machine, images: { ...machine.images, [image]: 'pulled' } }),
+  }),
+  /** Move the service's files and the shared files into place, and run `docker compose up -d --no-deps SERVICE`. */
+  activate: kind<
+    OnService & {
+      /** Digest of the container to replace, or null if there must be none. The host refuses any other container. */
+      readonly expects: string | null;
+      readonly digest: string;
+    } & Stops
+  >({
+    text: 'starting',
+    stops: true,
+    after: (machine, operation, desired) => {
+      const { host, service: name, digest } = operation;
+      const service = allServicesOf(hostOf(desired, host)).find(one => one.name === name);
+      const moved = withFiles(machine, operation, desired);
+      if (service === undefined) return moved;
+      const mounts =
+        'data' in service
+          ? { [TOOL_DATA_FOLDERS[service.kind]]: service.data }
+          : Object.fromEntries(service.folders.map(folder => [folder.container, folder.host]));
+      const { image } = service;
+      return withNewContainer(moved, { service: name, digest, image, mounts, ...STARTED });
+    },
+    between: (machine, operation, desired) => {
+      const { host, service: name, graceful } = operation;
+      const service = nodeServicesOf(hostOf(desired, host)).find(one => one.name === name);
+      const old = machine.containers.find(one => one.service === name);
+      // If the service gives up a disk, its container stops first. Then the files move into place. The old container
+      // still exists at that moment, or Compose has just removed it to create the new one.
+      const leavesDisk =
+        service !== undefined && old !== undefined && undeclaredStorageFolders(service, old).length > 0;
+      const before = leavesDisk ? [withStoppedContainer(machine, name)] : [];
+      const moved = withFiles(before[0] ?? machine, operation, desired);
+      // A graceful exit comes last, because the FE serves until everything else is in place.
+      return [
+        ...before,
+        moved,
+        ...(graceful ? [withStoppedContainer(moved, name)] : []),
+        withoutContainer(moved, name),
+      ];
+    },
+  }),
+  /** Move files into place whose change needs no restart: these paths, or all if there are none. */
+  refresh: kind<{ readonly digest: string; readonly only?: readonly string[] }>({
+    text: 'replacing files',
+    after: (machine, { host, only }, desired) => {
+      const moved = hostOf(desired, host).files.filter(({ path }) => only === undefined || only.includes(path));
+      return { ...machine, files: { ...(only !== undefined && machine.files), ...sums(moved) } };
+    },
+  }),
+  /** Save the list of FEs in the machine's state/, where a starting node looks for the cluster. */
+  writeState: kind<{ readonly peers: readonly string[] }>({
+    text: 'saving the list of FEs',
+    after: (machine, { peers }) => updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, peers: [...peers] } })),
+  }),
+  /** Save the cluster's settings on an FE's machine before a release change overrides them; null forgets them. */
+  writeSwitches: kind<{
+    readonly switches: UpgradeSwitches | null;
+    /** UnhealthyTabletNum before the release change; null if it is unknown. */
+    readonly unhealthy: number | null;
+    /** The FE must start with the setting that lets it read the journal of a newer leader. */
+    readonly reads_newer: boolean;
+  }>({
+    text: 'saving the tablet balancing settings',
+    after: (machine, { switches, unhealthy, reads_newer }) =>
+      updateFeData(machine, fe => {
+        const { unhealthy: _, reads_newer: __, ...state } = fe.state;
+        const more = { ...(unhealthy !== null && { unhealthy }), ...(reads_newer && { reads_newer }) };
+        return { ...fe, state: { ...state, switches, ...more } };
+      }),
+  }),
+  /** Save on a BE's machine how many tablets it held when its drain began, and when; null forgets it. */
+  writeDrain: kind<OnService & { readonly tablets: number | null }>({
+    text: 'saving the drain of',
+    after: (machine, { service, tablets }) => {
+      const { drain: _, ...data } = machine.be[service] ?? NO_DATA;
+      return withBe(machine, service, tablets === null ? data : { ...data, drain: { tablets, seconds: 0 } });
+    },
+  }),
+  /** Save on a BE's machine which FEs this tool may have asked to blacklist it; [] forgets them. */
+  writeBlacklisted: kind<OnService & { readonly frontends: readonly string[] }>({
+    text: 'noting the blacklist entries of',
+    after: (machine, { service, frontends }) => {
+      const { blacklisted_on: _, ...data } = machine.be[service] ?? NO_DATA;
+      return withBe(machine, service, frontends.length === 0 ? data : { ...data, blacklisted_on: frontends });
+    },
+  }),
+  /** Stop the FE with this digest and copy its metadata to a dated folder. If the copy fails, the FE runs on. */
+  copyMetadata: kind<{ readonly release: string; readonly expects: string } & Stops>({
+    text: 'copying the metadata',
+    stops: true,
+    after: machine => withStoppedContainer(machine, 'starrocks-fe'),
+  }),
+  /** Move unusable metadata to a dated folder beside it. The container must be stopped. */
+  asideMetadata: kind<{ readonly reason: string }>({
+    text: 'moving the metadata aside',
+    after: machine =>
+      updateFeData(machine, ({ state }) => ({
+        ...EMPTY_FE_DATA,
+        state: { ...state, joining: false, founding: false, refused: false },
+      })),
+  }),
+  /** Stop the container. One that is stopped or gone already is no error. */
+  stop: kind<OnContainer & Stops>({
+    text: 'stopping',
+    stops: true,
+    after: (machine, { service }) => withStoppedContainer(machine, service),
+  }),
+  /** Take over a container that a person started, without a restart. The service's files move into place. */
+  adopt: kind<
+    OnService & {
+      /** Id of the observed container. The host refuses any other one. */
+      readonly container: string;
+      readonly digest: string;
+    }
+  >({
+    text: 'taking over',
+    after: (machine, operation, desired) => {
+      const { service, container, digest } = operation;
+      const moved = withFiles(machine, operation, desired);
+      const found = machine.by_hand.find(one => one.id === container);
+      if (found === undefined) return moved;
+      const { image, state, started_at, mounts } = found;
+      return {
+        ...withNewContainer(moved, { service, digest, image, state, health: 'none', started_at, mounts }),
+        by_hand: machine.by_hand.filter(one => one !== found),
+        // `strangers` lists the same container by its name.
+        strangers: machine.strangers.filter(one => !one.startsWith(`the container ${found.service} `)),
+      };
+    },
+    between: (machine, operation, desired) => [withFiles(machine, operation, desired)],
+  }),
+  /**
+   * Record which settings of the running process are about to change. If no `settle` follows, a later run sets them
+   * again, to the values that cluster.yaml has then.
+   */
+  announce: kind<OnProcess & { readonly settings: readonly string[] }>({
+    text: 'noting the changing settings of',
+    after: (machine, { service, settings }) => withContainer(machine, service, { changing: settings }),
+  }),
+  /**
+   * Move a conf file into place whose settings the running process has taken over, and record what the container now has.
+   * The host refuses if the process has started since it was observed.
+   */
+  settle: kind<OnProcess & { readonly digest: string; readonly path: string }>({
+    text: 'saving the new settings of',
+    after: (machine, operation, desired) => {
+      const { service, expects, digest, path } = operation;
+      // .env names the digest, and the machine keeps the old one there: see containers.sh.
+      const moved = expects === digest ? machine : withPaths(machine, operation, desired, [path, '.env']);
+      return withContainer(moved, service, { digest, changing: [] });
+    },
+    between: (machine, operation, desired) =>
+      operation.expects === operation.digest ? [] : [withPaths(machine, operation, desired, [operation.path])],
+  }),
+  /** Record that this container cannot take the definition with this digest live, so that the next run restarts it. */
+  decline: kind<OnContainer & { readonly digest: string }>({
+    text: 'saving that a restart is needed for',
+    after: (machine, { service, digest }) => withContainer(machine, service, { declines: digest }),
+  }),
+  /**
+   * Give the running container another memory limit, in bytes, and record that it counts for this digest. If its processes
+   * do not fit, or Docker refuses, record that it needs a restart instead.
+   */
+  limitMemory: kind<OnContainer & { readonly digest: string; readonly bytes: number }>({
+    text: 'changing the memory limit of',
+    after: (machine, { service, digest, bytes }) => withContainer(machine, service, { digest, memory: bytes }),
+  }),
+  /** Restart the container without a new definition. */
+  restart: kind<OnContainer & Stops>({
+    text: 'restarting',
+    stops: true,
+    after: (machine, { service }) => withOlderCopies(restarted(machine, service)),
+    between: (machine, { service }) => [withStoppedContainer(machine, service)],
+  }),
+  /** Remove the stopped container. Its folders stay. The host refuses while the container runs. */
+  removeContainer: kind<OnContainer>({
+    text: 'removing the container',
+    after: (machine, { service }) => withoutContainer(machine, service),
+  }),
+  /**
+   * Write a file `<folder>.retired` beside each data folder of a removed service, with the time and the run. The machine
+   * forgets that it was a member, so that a new node may start there with an empty folder.
+   */
+  retire: kind<OnService & Folders>({
+    text: 'retiring the data folders of',
+    after: (machine, { service }) => {
+      if (service === 'starrocks-fe') {
+        return updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, member: null } }));
+      }
+      const data = machine.be[service];
+      return data === undefined ? machine : withBe(machine, service, { ...data, member: null });
+    },
+  }),
+  /**
+   * Forget that these empty storage folders had data, so that the BE starts with them. The BE must be stopped. The host
+   * refuses if one of them has data again.
+   */
+  forgetDisks: kind<OnService & Folders>({
+    text: 'giving up the lost disks of',
+    gate: ({ host, service }) => ({ kind: 'disks-spared', node: nodeKey(host, service) }),
+    after: (machine, { service }) => {
+      const there = machine.be[service];
+      if (there === undefined) return machine;
+      const { lost: _, ...data } = there;
+      // A BE without any data forgets its membership too: its start script would refuse to start it.
+      return withBe(machine, service, { ...data, member: data.storage === 'empty' ? null : data.member });
+    },
+  }),
+  /** Copy the data of a BE into new folders while it runs. */
+  copyData: kind<
+    OnService & {
+      readonly folders: readonly DataMove[];
+      /** The BE's tablets and bytes, by the leader's row; null if that is unknown. */
+      readonly tablets: number;
+      readonly bytes: number | null;
+    }
+  >({
+    text: 'copying the data of',
+    after: (machine, { folders, tablets }) => withCopies(machine, folders, 'near', tablets),
+    between: (machine, { folders, tablets }) => [withCopies(machine, folders, 'begun', tablets)],
+  }),
+  /** Stop the node, copy what is missing in the new folders, and compare all. If that fails, the node runs on as it was. */
+  moveData: kind<OnService & { readonly expects: string | null; readonly folders: readonly DataMove[] } & Stops>({
+    text: 'moving the data of',
+    stops: true,
+    after: (machine, { service, folders }) => withCopies(withStoppedContainer(machine, service), folders, 'whole'),
+    between: (machine, { service, folders }) => [withCopies(withStoppedContainer(machine, service), folders, 'begun')],
+  }),
+  /** Rename the old data folders in place. The node must already work with the copies. */
+  leaveData: kind<OnService & { readonly copies: readonly Pick<DataCopy, 'path' | 'aside'>[] }>({
+    text: 'renaming the old data folders of',
+    after: (machine, { copies: left }) => {
+      const { copies = [], ...rest } = machine;
+      const others = copies.filter(({ path }) => left.every(one => one.path !== path));
+      return others.length === 0 ? rest : { ...rest, copies: others };
+    },
+  }),
+  /** Write a small object where the cluster is to keep its data, from this machine, and delete it. */
+  tryVolume: kind({ text: 'writing to the object storage', after: machine => machine }),
+  /** Save the machine's boot id, so that any run can see when the machine has rebooted. */
+  planReboot: kind({ text: 'planning the reboot', after: machine => ({ ...machine, reboot: 'due' }) }),
+  /** Wait until no program there forbids a reboot, as apt and dnf do while they work. */
+  awaitInhibitors: kind({ text: 'waiting for programs that forbid a reboot', after: machine => machine }),
+  /** Run a command that a person has typed, unchanged. It may change anything on the machine, and restart Docker. */
+  runCommand: kind<{ readonly command: string }>({
+    text: 'running your command',
+    repeatable: false,
+    after: machine => machine,
+  }),
+  /** Reboot the machine and wait until it is back. `services` were stopped for this, and start again if it does not. */
+  reboot: kind<{ readonly services: readonly ServiceName[] }>({
+    text: 'rebooting',
+    after: machine => ({ ...machine, reboot: 'back' }),
+    between: (machine, { services }) => [services.reduce(restarted, machine)],
+  }),
+  /** Record on the machine that its reboot is over, so that a run that resumes this one does not reboot it again. */
+  endReboot: kind({ text: 'saving the end of the reboot', after: machine => ({ ...machine, reboot: 'done' }) }),
+};
+
+interface Folders {
+  /** Absolute paths on the machine. */
+  readonly folders: readonly string[];
+}
+
+type Kinds = typeof machineOperations;
+
+export type MachineOperation = {
+  [Kind in keyof Kinds]: { readonly kind: Kind } & OnHost &
+    (Kinds[Kind] extends MachineOperationKind<infer Fields> ? Fields : never);
+}[keyof Kinds];
+
+export const machineOperationKind = (operation: MachineOperation): MachineOperationKind<MachineOperation> =>
+  machineOperations[operation.kind] as MachineOperationKind<MachineOperation>;
+
+const NO_DATA: BeData = { storage: 'empty', cluster_id: null, member: null };
+const STARTED = { state: 'running', health: 'starting', started_at: 'now' } as const;
+
+const hostsByAddress = memoize((desired: ClusterJson) => new Map(desired.hosts.map(host => [host.address, host])));
+
+function hostOf(desired: ClusterJson, address: string): CompiledHost {
+  const host = hostsByAddress(desired).get(address);
+  if (host === undefined) throw new Error(`${address} is not in cluster.json`);
+  return host;
+}
+
+const sums = (files: CompiledHost['files']) => Object.fromEntries(files.map(file => [file.path, file.sha256]));
+
+function withFiles(
+  machine: ObservedMachine,
+  { host, service }: OnHost & OnService,
+  desired: ClusterJson,
+): ObservedMachine {
+  const moved = hostOf(desired, host).files.filter(file => file.service === null || file.service === service);
+  return { ...machine, files: { ...machine.files, ...sums(moved) } };
+}
+
+function withPaths(
+  machine: ObservedMachine,
+  { host }: OnHost,
+  desired: ClusterJson,
+  paths: readonly string[],
+): ObservedMachine {
+  const moved = hostOf(desired, host).files.filter(({ path }) => paths.includes(path));
+  return { ...machine, files: { ...machine.files, ...sums(moved) } };
+}
+
+/** Without `tablets`, a copy keeps the tablet count that an earlier operation has saved. */
+function withCopies(
+  machine: ObservedMachine,
+  folders: readonly DataMove[],
+  state: DataCopy['state'],
+  tablets?: number,
+): ObservedMachine {
+  const { copies = [] } = machine;
+  const made = folders.map(({ from, to: path }): DataCopy => {
+    const before = copies.find(one => one.path === path);
+    return { ...before, path, from, aside: `${from}.moved`, state, ...(tablets !== undefined && { tablets }) };
+  });
+  return { ...machine, copies: [...copies.filter(one => made.every(({ path }) => path !== one.path)), ...made] };
+}
+
+/** A node that runs again writes new data, which no copy has. */
+const withOlderCopies = (machine: ObservedMachine): ObservedMachine =>
+  machine.copies === undefined
+    ? machine
+    : { ...machine, copies: machine.copies.map(one => (one.state === 'whole' ? { ...one, state: 'near' } : one)) };
+
+const withBe = (machine: ObservedMachine, service: ServiceName, data: BeData): ObservedMachine => ({
+  ...machine,
+  be: { ...machine.be, [service]: data },
+});
+
+const withContainer = (machine: ObservedMachine, service: string, change: Partial<Container>): ObservedMachine => ({
+  ...machine,
+  containers: machine.containers.map(one => (one.service === service ? { ...one, ...change } : one)),
+});
+
+export const withStoppedContainer = (machine: ObservedMachine, service: string) =>
+  withContainer(machine, service, { state: 'exited' });
+
+const restarted = (machine: ObservedMachine, service: ServiceName) =>
+  withContainer(machine, service, { ...STARTED, restarts: 0, changing: [] });
+
+const withoutContainer = (machine: ObservedMachine, service: string): ObservedMachine => ({
+  ...machine,
+  containers: machine.containers.filter(one => one.service !== service),
+});
+
+const withNewContainer = (
+  machine: ObservedMachine,
+  container: Omit<Container, 'image_id' | 'restarts'>,
+): ObservedMachine => ({
+  ...machine,
+  containers: [
+    ...machine.containers.filter(one => one.service !== container.service),
+    { ...container, image_id: machine.images[container.image] ?? 'unknown', restarts: 0 },
+  ],
+});

@@ -1,0 +1,119 @@
+import { hostPort } from '#compiler/contract/address.ts';
+import type { BeService, CompiledHost, FeService, ToolName, ToolService } from '#compiler/contract/cluster-json.ts';
+import { toolKinds, toolServiceName } from '#compiler/monitoring/tool-kinds.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { memoize } from './memoize.ts';
+import { type BackendRow, type Container, nodeKey } from './world.ts';
+
+/** A declared service and its host, whether or not the service exists yet. */
+export interface Placement<S extends FeService | BeService | ToolService = FeService | BeService> {
+  readonly host: CompiledHost;
+  readonly service: S;
+  readonly key: string;
+}
+
+export interface Placements {
+  readonly frontends: readonly Placement<FeService>[];
+  readonly backends: readonly Placement<BeService>[];
+  /** FEs and BEs. */
+  readonly all: readonly Placement[];
+  readonly tools: readonly Placement<ToolService>[];
+  readonly frontendsOf: ByHost<Placement<FeService>>;
+  readonly backendsOf: ByHost<Placement<BeService>>;
+}
+
+export type ByHost<T> = ReadonlyMap<string, readonly T[]>;
+
+/** The services of a host, the FE first. */
+export const nodeServicesOf = ({ fe, be }: CompiledHost): readonly (FeService | BeService)[] =>
+  fe === null ? be : [fe, ...be];
+
+/** Whether the host has no FE and no BE. It may still run tools, which the cluster does not need. */
+export const hasNoNodes = (host: CompiledHost): boolean => nodeServicesOf(host).length === 0;
+
+/** Returns the nodes of a host and its tools. */
+export const allServicesOf = (host: CompiledHost): readonly (FeService | BeService | ToolService)[] => [
+  ...nodeServicesOf(host),
+  ...(host.tools ?? []),
+];
+
+const TOOLS: ReadonlySet<string> = new Set(toolKinds.map(toolServiceName));
+
+export const isTool = (service: string): service is ToolName => TOOLS.has(service);
+
+/** Whether clients reach the cluster through this service. All other tools monitor the cluster. */
+export const isProxy = (service: string): boolean => service === 'starrocks-haproxy' || service === KEEPALIVED;
+
+export const KEEPALIVED = toolServiceName('keepalived');
+
+/** Returns every port that a service opens, by StarRocks' name for it. */
+export const openedPorts = (service: FeService | BeService | ToolService): Readonly<Record<string, number>> =>
+  'ports' in service
+    ? { ...service.ports, ...service.conf_ports }
+    : {
+        ...(service.moving_address === undefined && { port: service.port }),
+        ...(service.http_port !== undefined && { http_port: service.http_port }),
+      };
+
+/** Returns the ports of all services of a host, the lowest first. */
+export const portsOfHost = (host: CompiledHost): number[] =>
+  [...new Set(allServicesOf(host).flatMap(service => Object.values(openedPorts(service))))].sort((a, b) => a - b);
+
+/** The address and port by which the cluster knows the node. */
+export const nodeIdentity = ({ host, service }: Pick<Placement, 'host' | 'service'>) => ({
+  host: host.address,
+  port: service.kind === 'fe' ? service.ports.edit_log_port : service.ports.heartbeat_service_port,
+});
+
+/** Returns `address:port` of a declared node, in the form that `rowEndpoint` has for a row. */
+export function declaredEndpoint(node: Pick<Placement, 'host' | 'service'>): string {
+  const { host, port } = nodeIdentity(node);
+  return hostPort(host, port);
+}
+
+/** Returns the name, the declared number and the number in the row for each port of a BE but its heartbeat port. */
+export const declaredAndShownPorts = ({ ports }: BeService, row: BackendRow) =>
+  [
+    ['be_port', ports.be_port, row.be_port],
+    ['be_http_port', ports.be_http_port, row.http_port],
+    ['brpc_port', ports.brpc_port, row.brpc_port],
+  ] as const;
+
+/** Whether the path is a BE's data folder in its container: be/storage, be/storage-1 … */
+export const isStoragePath = (path: string): boolean => /\/be\/storage(-\d+)?$/.test(path);
+
+/** Whether the service is a compute node: it holds no tablets, so nothing is lost with its folders. */
+export const isComputeService = (service: FeService | BeService): boolean =>
+  service.kind === 'be' && service.index === 'cn';
+
+/** Folders on the machine that the container still uses as storage, but that the service no longer declares. */
+export const undeclaredStorageFolders = (service: FeService | BeService, { mounts }: Container): string[] =>
+  isComputeService(service)
+    ? []
+    : Object.entries(mounts)
+        .filter(([path]) => isStoragePath(path) && !service.folders.some(folder => folder.container === path))
+        .map(([, folder]) => folder);
+
+export const placementsOf = memoize((hosts: readonly CompiledHost[]): Placements => {
+  const at = <S extends FeService | BeService | ToolService>(host: CompiledHost, service: S): Placement<S> => ({
+    host,
+    service,
+    key: nodeKey(host.address, service.name),
+  });
+  const frontends = hosts.flatMap(host => (host.fe === null ? [] : [at(host, host.fe)]));
+  const backends = hosts.flatMap(host => host.be.map(be => at(host, be)));
+  return {
+    frontends,
+    backends,
+    all: [...frontends, ...backends],
+    tools: hosts.flatMap(host => (host.tools ?? []).map(tool => at(host, tool))),
+    frontendsOf: groupBy(frontends, place => place.host.address),
+    backendsOf: groupBy(backends, place => place.host.address),
+  };
+});
+
+/** Returns the declared BE that the row belongs to; undefined if there is none. */
+export const backendPlacementOf = ({ backendsOf }: Placements, row: BackendRow): Placement<BeService> | undefined =>
+  backendsOf.get(row.host)?.find(place => place.service.ports.heartbeat_service_port === row.heartbeat_port);
+
+export const ROOT_USER = 'root';

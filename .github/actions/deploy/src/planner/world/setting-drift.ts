@@ -1,0 +1,159 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
+import { isMutableSetting, SELF_ADJUSTED_SETTINGS, settingDefault } from '#compiler/releases/live-settings.ts';
+import { hideIfSecret } from '#compiler/rules/secret-detection.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { type ClusterNode, type ClusterView, isUpToDate, observedReleases, readOnlyView } from './cluster-view.ts';
+import { matchesShownValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
+import { confPath, liveSettingValue, type MachineFileReader, sharedByAllFrontends } from './live-changes.ts';
+import { containerAt, type Known, known, type SettingDrift, UPGRADE_SWITCHES, type World } from './world.ts';
+
+export function driftOf({ setting_drift }: World, key: string): readonly SettingDrift[] {
+  const drift = setting_drift?.[key];
+  return drift?.known === true ? drift.value : [];
+}
+
+/** Returns the world in which the node with this key has these settings as declared. */
+export function withoutDrift(world: World, key: string, names: readonly string[]): World {
+  const drift = driftOf(world, key);
+  if (drift.length === 0) return world;
+  const left = known(drift.filter(({ name }) => !names.includes(name)));
+  return { ...world, setting_drift: { ...world.setting_drift, [key]: left } };
+}
+
+/** Forgets the values of the nodes whose process has ended: the next one has those of its conf file. */
+export function withoutEndedProcesses(world: World, hasEnded: (key: string) => boolean): World {
+  const all = Object.entries(world.setting_drift ?? {});
+  const left = all.filter(([key]) => !hasEnded(key));
+  return left.length === all.length ? world : { ...world, setting_drift: Object.fromEntries(left) };
+}
+
+/** Whether the node's container has stopped or restarted between two observations of its machine. */
+export function hasProcessEndedBetween(before: World['hosts'], after: World['hosts'], key: string): boolean {
+  const [was, is] = [containerAt(before, key), containerAt(after, key)];
+  return is?.state !== 'running' || is.started_at !== was?.started_at;
+}
+
+/** One running value that some FEs, or some BEs, have in common. */
+export interface DriftGroup extends SettingDrift {
+  readonly nodes: readonly ClusterNode[];
+  /** `the FE on 10.0.0.1`, `30 BEs (10.0.0.1, 10.0.0.2, 10.0.0.3 and 27 more)` */
+  readonly where: string;
+  /** One sentence with the line of cluster.yaml that would keep the value. */
+  readonly toKeep: string;
+}
+
+/** Returns each running value once, with all nodes that have it. */
+export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: ClusterNode) => boolean): DriftGroup[] {
+  const all = [...v.frontends, ...v.backends].flatMap(node =>
+    driftOf(v.world, node.key).flatMap(drift => (counts(drift, node) ? [{ node, drift }] : [])),
+  );
+  const groups = groupBy(all, ({ node, drift }) => JSON.stringify([node.service.kind, drift]));
+  return [...groups.values()].map(group => {
+    const [{ node, drift }] = group;
+    const nodes = group.map(one => one.node);
+    const line = `${drift.name}: ${/^[\w.%/-]+$/.test(drift.running) ? drift.running : JSON.stringify(drift.running)}`;
+    const toKeep = `To keep it, write \`${line}\` under \`${node.service.kind}_conf\` in cluster.yaml.`;
+    return { ...drift, nodes, where: describeNodes(nodes), toKeep };
+  });
+}
+
+/** @param nodes all FEs, or all BEs */
+export function describeNodes(nodes: readonly ClusterNode[]): string {
+  const kind = nodes[0]?.service.kind.toUpperCase() ?? '';
+  const hosts = abbreviateList([...new Set(nodes.map(({ host }) => host.address))], 3);
+  return nodes.length === 1 ? `the ${kind} on ${hosts}` : `${plural(nodes.length, kind)} (${hosts})`;
+}
+
+/** A setting that a node takes while it runs, as the node shows it. */
+export interface RunningSetting {
+  readonly name: string;
+  /** Older names, which a conf file may use. */
+  readonly aliases: readonly string[];
+  readonly value: string;
+  /** Only a BE shows it. */
+  readonly byDefault?: string;
+}
+
+/** By node key. */
+export type RunningSettings = Readonly<Record<string, Known<readonly RunningSetting[]>>>;
+
+interface ConfTexts {
+  readonly wanted: MachineFileReader;
+  readonly now: MachineFileReader;
+}
+
+const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader): string =>
+  texts(host.address, confPath(host, service.name)) ?? '';
+
+/** Returns the names in the conf files of all BEs. */
+export const declaredBeSettings = (desired: ClusterJson, world: World, { wanted }: ConfTexts): string[] => {
+  const texts = new Set(readOnlyView(desired, world).backends.map(node => confOf(node, wanted)));
+  return [...new Set([...texts].flatMap(text => [...parseCompiledConf(text, {}).keys()]))];
+};
+
+/** Compares the values of the running nodes with their declared conf files. */
+export function findSettingDrift(
+  desired: ClusterJson,
+  world: World,
+  texts: ConfTexts,
+  running: RunningSettings,
+): NonNullable<World['setting_drift']> {
+  const v = readOnlyView(desired, world);
+  const isForAll = sharedByAllFrontends(desired, texts.wanted);
+  // While the release changes, a deploy overrides these settings on purpose.
+  const isHeld = v.frontends.some(({ machine }) => machine?.fe.state.switches != null || machine?.fe.state.reads_newer);
+  const held: readonly string[] = isHeld ? UPGRADE_SWITCHES : [];
+  const found = [...v.frontends, ...v.backends].flatMap((node): [string, Known<readonly SettingDrift[]>][] => {
+    const shown = running[node.key];
+    if (shown === undefined || node.container === null) return [];
+    if (!shown.known) return [[node.key, shown]];
+    const compare = comparer(desired, node, texts);
+    const drift = shown.value
+      .flatMap(setting => (held.includes(setting.name) ? [] : compare(setting)))
+      .map(({ live, ...one }) =>
+        live === undefined || (node.service.kind === 'fe' && !isForAll([one.name, live])) ? one : { ...one, live },
+      );
+    return drift.length === 0 ? [] : [[node.key, known(drift)]];
+  });
+  return Object.fromEntries(found);
+}
+
+function comparer(
+  desired: ClusterJson,
+  node: ClusterNode,
+  texts: ConfTexts,
+): (setting: RunningSetting) => SettingDrift[] {
+  const { kind } = node.service;
+  const release = observedReleases(node).told ?? desired.version;
+  const env = { DEFAULT_REPLICATION_NUM: String(desired.default_replication_num) };
+  const text = confOf(node, texts.wanted);
+  const [wanted, there] = [parseCompiledConf(text, env), parseCompiledConf(confOf(node, texts.now), env)];
+  const ofClusterYaml = parseCompiledConf(text.split(USER_LINES_HEADING)[1] ?? '', {});
+  return ({ name, aliases, value, byDefault: shownDefault }) => {
+    const lineIn = (conf: ReadonlyMap<string, string>) =>
+      [name, ...aliases].map(one => conf.get(one)).find(line => line !== undefined && line !== '');
+    const [line, old] = [lineIn(wanted), lineIn(there)];
+    // The next deploy changes this line, and its plan says so.
+    if (!isUpToDate(node) && line !== old) return [];
+    const byDefault =
+      shownDefault ?? (isMutableSetting(kind, name, release) ? settingDefault(kind, name, release) : null);
+    const expected = line ?? (SELF_ADJUSTED_SETTINGS[kind].has(name) ? null : byDefault);
+    // The node fills in variables, and some releases show asterisks for a secret.
+    if (expected === null || expected.includes('${') || /^\*+$/.test(value) || matchesShownValue(value, expected))
+      return [];
+    // A line of the compiler itself waits for the next restart: an adopted or older container has not read it.
+    if (lineIn(ofClusterYaml) === undefined && byDefault !== null && matchesShownValue(value, byDefault)) return [];
+    const live = line === undefined ? null : liveSettingValue(kind, name, line, release);
+    return [
+      {
+        name,
+        running: hideIfSecret(name, toConfSyntax(value)),
+        expected: hideIfSecret(name, toConfSyntax(expected)),
+        declared: line !== undefined,
+        ...(live !== null && { live }),
+      },
+    ];
+  };
+}

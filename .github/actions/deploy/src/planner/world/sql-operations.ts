@@ -1,0 +1,198 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { withBlacklistEntry } from './blacklists.ts';
+import {
+  newBackendRow,
+  newFrontendRow,
+  updateBackendRow,
+  updateFeData,
+  updateMachine,
+  updateRows,
+  withNewLeader,
+} from './build-world.ts';
+import { type SqlEntryStatement, sqlEntries } from './by-sql/table.ts';
+import type { MetadataImagePhase } from './cluster-view.ts';
+import {
+  type BackendRow,
+  type BlacklistEntry,
+  type FeData,
+  type FrontendRow,
+  IPV4_MAPPED_PREFIX,
+  isBackendAt,
+  type UpgradeSwitches,
+  type World,
+} from './world.ts';
+
+/** One kind of statement. `Fields` are its properties besides `kind`. */
+interface StatementKind<Fields> {
+  /** A phrase such as `adding the BE`, for "in the middle of …". The node's address, if any, follows it. */
+  readonly text: string;
+  /** Returns the world after the statement. Called only while the cluster has a leader. */
+  readonly after: (world: World, statement: Fields, desired: ClusterJson) => World;
+  /** Returns the intermediate states in which a broken connection can leave the cluster. */
+  readonly between?: (world: World, statement: Fields) => readonly World[];
+}
+
+interface AboutNode {
+  readonly host: string;
+  readonly port: number;
+}
+
+interface OnBlacklists extends AboutNode {
+  /** Addresses of the FEs whose lists change. */
+  readonly frontends: readonly string[];
+}
+
+/** Returns its argument. It only lets the type checker infer the fields of each kind of statement. */
+const kind = <Fields = unknown>(one: StatementKind<Fields>) => one;
+
+/**
+ * Every statement that a plan may hold, besides those of `SQL_ENTRIES_BY_ACTION`. All may be repeated, because a SHOW
+ * checks the state first. `remote/starrocks/` has their SQL and carries them out.
+ */
+const sqlOperations = {
+  addFollower: kind<AboutNode>({
+    text: 'adding the follower',
+    after: (world, node) => withFrontend(world, node, 'FOLLOWER'),
+  }),
+  addObserver: kind<AboutNode>({
+    text: 'adding the observer',
+    after: (world, node) => withFrontend(world, node, 'OBSERVER'),
+  }),
+  addBackend: kind<AboutNode>({
+    text: 'adding the BE',
+    after: (world, { host, port }) => withBackend(world, newBackendRow(host, port)),
+  }),
+  addComputeNode: kind<AboutNode>({
+    text: 'adding the compute node',
+    after: (world, { host, port }) => withBackend(world, newBackendRow(host, port, 'cn')),
+  }),
+  /**
+   * The FE must be stopped first: a dropped FE that still runs answers from old metadata (seen on a real FE). The only
+   * exception is one of two followers, which stops right after its drop.
+   */
+  dropFollower: kind<AboutNode>({ text: 'dropping the follower', after: withoutFrontend }),
+  dropObserver: kind<AboutNode>({ text: 'dropping the observer', after: withoutFrontend }),
+  /** The BE must hold no tablets. */
+  dropBackend: kind<AboutNode>({ text: 'dropping the BE', after: withoutBackend }),
+  /** A compute node holds no tablets, so it needs no drain. */
+  dropComputeNode: kind<AboutNode>({ text: 'dropping the compute node', after: withoutBackend }),
+  /** The tablets move to the other BEs. A separate `dropBackend` removes the row when none is left. */
+  decommissionBackend: kind<AboutNode>({
+    text: 'draining the BE',
+    after: (world, node) => updateBackendRow(world, node, { system_decommissioned: true }),
+  }),
+  /** The machine of the BE has another address. The BE keeps its id and its tablets, and works once it starts there. */
+  moveBackend: kind<AboutNode & { readonly to: string }>({
+    text: 'telling the new address of the BE',
+    after: movedBackend,
+    between: (world, { to, ...node }) => [
+      updateBackendRow(world, node, { host: to, registered: `${IPV4_MAPPED_PREFIX}${to}` }),
+    ],
+  }),
+  cancelDecommission: kind<AboutNode>({
+    text: 'cancelling the drain of the BE',
+    after: (world, node) => updateBackendRow(world, node, { system_decommissioned: false }),
+  }),
+  addToBlacklist: blacklistChange('blacklisting the BE', id => ({ id, automatic: false })),
+  removeFromBlacklist: blacklistChange('ending the blacklisting of the BE', () => null),
+  /** Waits for the loads that run now, for a limited time. They go on using the BEs that they began with. */
+  awaitLoads: kind({ text: 'waiting for running loads', after: world => world }),
+  /** The leader hands over to this follower, and its process goes on. If this fails, the cluster elects one later. */
+  transferLeader: kind<AboutNode>({
+    text: 'handing leadership over to',
+    after: (world, { host }) => withNewLeader(world, host),
+  }),
+  /** Changes all running FEs. An FE that starts later has the values of its fe.conf. */
+  setSwitches: kind<{ readonly switches: UpgradeSwitches }>({
+    text: 'changing tablet balancing',
+    after: (world, { switches }) => withSwitches(world, Object.keys(world.switches), switches),
+    // It changes each FE separately: if one FE is down, it fails, but the others have changed (seen).
+    between: (world, { switches }) => {
+      const addresses = Object.keys(world.switches);
+      return addresses.slice(1).map((_, at) => withSwitches(world, addresses.slice(0, at + 1), switches));
+    },
+  }),
+  /** The leader writes its metadata to an image file and sends it to the other FEs. */
+  createImage: kind<{ readonly when: MetadataImagePhase }>({
+    text: 'writing the metadata as an image',
+    after: world =>
+      (world.cluster.known ? world.cluster.value.frontends : [])
+        .filter(row => row.alive)
+        .reduce((at, row) => updateMachine(at, row.host, machine => updateFeData(machine, withNewImage)), world),
+  }),
+};
+
+type Kinds = typeof sqlOperations;
+
+export type SqlStatement =
+  | SqlEntryStatement
+  | {
+      [Kind in keyof Kinds]: { readonly kind: Kind } & (Kinds[Kind] extends StatementKind<infer Fields>
+        ? Fields
+        : never);
+    }[keyof Kinds];
+
+const kinds: Readonly<Record<string, unknown>> = {
+  ...sqlOperations,
+  ...Object.fromEntries(sqlEntries.map(([, entry]) => [entry.kind, entry])),
+};
+
+export type BlacklistStatement = Extract<SqlStatement, OnBlacklists>;
+
+export const statementKind = (statement: SqlStatement): StatementKind<SqlStatement> =>
+  kinds[statement.kind] as StatementKind<SqlStatement>;
+
+/** Each FE changes its own list, so a broken connection can leave some of them changed. */
+function blacklistChange(text: string, entry: (id: string) => BlacklistEntry | null): StatementKind<OnBlacklists> {
+  const changed = (world: World, node: AboutNode, frontends: readonly string[]): World => {
+    const row = world.cluster.known ? world.cluster.value.backends.find(one => isBackendAt(one, node)) : undefined;
+    return row === undefined ? world : withBlacklistEntry(world, frontends, row.id, entry(row.id));
+  };
+  return {
+    text,
+    after: (world, statement) => changed(world, statement, statement.frontends),
+    between: (world, statement) =>
+      statement.frontends.length < 2 ? [] : [changed(world, statement, statement.frontends.slice(0, 1))],
+  };
+}
+
+const withFrontend = (world: World, { host, port }: AboutNode, role: FrontendRow['role']): World =>
+  updateRows(world, ({ frontends }) =>
+    frontends.some(row => row.host === host)
+      ? {}
+      : { frontends: [...frontends, newFrontendRow(host, port, role, frontends[0]?.cluster_id ?? '')] },
+  );
+
+const withBackend = (world: World, added: BackendRow): World =>
+  updateRows(world, ({ backends }) => {
+    const isThere = backends.some(row => isBackendAt(row, { host: added.host, port: added.heartbeat_port }));
+    return isThere ? {} : { backends: [...backends, added] };
+  });
+
+function withoutFrontend(world: World, { host }: AboutNode): World {
+  return updateRows(world, rows => ({ frontends: rows.frontends.filter(row => row.host !== host) }));
+}
+
+function withoutBackend(world: World, node: AboutNode): World {
+  return updateRows(world, rows => ({ backends: rows.backends.filter(row => !isBackendAt(row, node)) }));
+}
+
+function movedBackend(world: World, { to, ...node }: AboutNode & { readonly to: string }): World {
+  return updateRows(world, rows => ({
+    backends: rows.backends.map(row => {
+      const { registered: _, ...others } = row;
+      return isBackendAt(row, node) ? { ...others, host: to } : row;
+    }),
+  }));
+}
+
+const withSwitches = (world: World, addresses: readonly string[], switches: UpgradeSwitches): World => ({
+  ...world,
+  switches: { ...world.switches, ...Object.fromEntries(addresses.map(address => [address, switches])) },
+});
+
+const withNewImage = (fe: FeData): FeData => ({
+  ...fe,
+  image: (fe.image ?? 0) + 1,
+  ...(fe.shared_data && { storage_image: (fe.storage_image ?? 0) + 1 }),
+});

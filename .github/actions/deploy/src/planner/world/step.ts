@@ -1,0 +1,126 @@
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { Problem } from '../../base/error.ts';
+import { SQL_STEP_TITLES } from './by-sql/table.ts';
+import type { SafetyGate } from './gates.ts';
+import { type Operation, serviceStoppedBy } from './operation.ts';
+import { nodeKey } from './world.ts';
+
+/** The kinds of steps, as people see and approve them. */
+const TITLES = {
+  prepare: 'prepare HOST',
+  found: 'found the cluster on HOST',
+  join: 'join SERVICE on HOST',
+  add: 'add SERVICE on HOST',
+  start: 'start SERVICE on HOST',
+  adopt: 'adopt SERVICE on HOST',
+  stop: 'stop SERVICE on HOST',
+  drop: 'drop SERVICE on HOST',
+  drain: 'drain SERVICE on HOST',
+  forget: 'give up the lost data of SERVICE on HOST',
+  undrain: 'cancel the drain of SERVICE on HOST',
+  remove: 'remove SERVICE on HOST',
+  convert: 'take SERVICE on HOST out, to change its role',
+  restart: 'restart SERVICE on HOST',
+  readmit: 'take SERVICE on HOST off the blacklist',
+  copy: 'copy the data of SERVICE on HOST',
+  move: 'move the data of SERVICE on HOST',
+  rename: 'rename the old data folder of SERVICE on HOST',
+  replace: 'replace SERVICE on HOST',
+  upgrade: 'upgrade SERVICE on HOST',
+  downgrade: 'downgrade SERVICE on HOST',
+  note: 'save the tablet balancing settings on HOST',
+  hold: 'switch tablet balancing off',
+  resume: 'restore tablet balancing',
+  image: 'write the metadata as an image',
+  register: 'register SERVICE on HOST',
+  readdress: 'register SERVICE with its new address HOST',
+  ...SQL_STEP_TITLES,
+  aside: 'move the metadata on HOST aside',
+  refresh: 'refresh files on HOST',
+  remember: 'save the list of FEs on HOST',
+  track: 'save the progress of the reboot on HOST',
+  command: 'run your command on HOST',
+  reboot: 'reboot HOST',
+} as const;
+
+export type StepAction = keyof typeof TITLES;
+
+/** Actions that stop a running node and start it again. The node may fail to come back. */
+export const RESTART_ACTIONS: ReadonlySet<StepAction> = new Set(['restart', 'move', 'upgrade', 'downgrade']);
+
+/** One task on one machine or in the cluster. Its operations run in order; the steps of a wave run together. */
+export interface Step {
+  readonly action: StepAction;
+  readonly host: string | null;
+  readonly service: ServiceName | null;
+  /** Why the step is needed, as one clause. */
+  readonly reason: string;
+  readonly operations: readonly Operation[];
+  /** Checked again in the live cluster right before the step. */
+  readonly gates: readonly SafetyGate[];
+  /** Names what is unavailable during the step, or null. A step with an outage runs only with `allow_outage: true`. */
+  readonly outage: string | null;
+}
+
+/** A change that a deploy leaves for a later run, with the reason. */
+export interface PostponedChange extends Problem {
+  /** Something is broken, so the run fails at its end. Absent if the change only waits for a person's decision. */
+  readonly broken?: true;
+}
+
+export const asFailure = (problem: Problem): PostponedChange => ({ ...problem, broken: true });
+
+/** Returns the postponed changes that make a run fail. */
+export const failuresAmong = (waiting: readonly PostponedChange[] = []): Problem[] =>
+  waiting.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));
+
+/** The planner's decision after one observation. */
+export type PlannerDecision =
+  | {
+      readonly kind: 'wave';
+      readonly title: string;
+      readonly steps: readonly Step[];
+      /** If a step fails, the run goes on without it, and fails at its end. */
+      readonly optional?: true;
+    }
+  | {
+      readonly kind: 'wait';
+      /** The reason for the wait, as one clause. The text identifies the wait, so it must not change meanwhile. */
+      readonly reason: string;
+      /** Machines to observe again during the wait. */
+      readonly hosts: readonly string[];
+      readonly service: ServiceName | null;
+      readonly limit_seconds: number;
+      /** Tablets that must be repaired first. The limit begins anew whenever there are fewer. */
+      readonly tablets_left?: number;
+      /** The wait may take days: after the limit, the run ends successfully, and a later run looks again. */
+      readonly days?: boolean;
+      /** After the limit, the run goes on without it. */
+      readonly optional?: true;
+      /** Changes that wait for other reasons; absent if there are none. */
+      readonly waiting?: readonly PostponedChange[];
+    }
+  | {
+      readonly kind: 'blocked';
+      readonly problems: readonly PostponedChange[];
+      /** A deploy postpones these changes, goes on with the rest, and lists them at its end. */
+      readonly optional?: true;
+    }
+  | { readonly kind: 'done'; readonly waiting?: readonly PostponedChange[] };
+
+/** Title of a step in plans, logs and reports: `restart starrocks-be on 10.0.0.11`. */
+export const stepTitle = ({ action, host, service }: Pick<Step, 'action' | 'host' | 'service'>): string =>
+  TITLES[action].replaceAll(/SERVICE|HOST/g, word => (word === 'HOST' ? (host ?? 'the cluster') : String(service)));
+
+/** Returns `address/service` of each node that these operations stop, even if only for a moment. */
+export const stoppedNodes = (operations: readonly Operation[]): ReadonlySet<string> =>
+  new Set(
+    operations.flatMap(operation => {
+      const node = serviceStoppedBy(operation);
+      return node === null ? [] : [nodeKey(node.host, node.service)];
+    }),
+  );
+
+/** Returns one sentence for each step that takes something away from clients while it runs. */
+export const describeOutages = (steps: readonly Pick<Step, 'action' | 'host' | 'service' | 'outage'>[]): string[] =>
+  steps.flatMap(step => (step.outage === null ? [] : [`${stepTitle(step)} causes an outage of ${step.outage}.`]));

@@ -1,0 +1,222 @@
+import { setTimeout } from 'node:timers/promises';
+import { HttpClient } from '@actions/http-client';
+import { BearerCredentialHandler } from '@actions/http-client/lib/auth';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+
+/** GitHub's REST API for one repository. Requests go through the proxy that the runner's environment names. */
+export interface GitHub {
+  get<T>(path: string): Promise<T>;
+  /** Reads every page of a list, up to 30. */
+  list<T>(path: string): Promise<T[]>;
+  post<T>(path: string, body: unknown): Promise<T>;
+  patch<T>(path: string, body: unknown): Promise<T>;
+}
+
+/** The type of process.env. */
+export type Env = Readonly<Record<string, string | undefined>>;
+
+/** Returns the URL of the API, which differs on GitHub Enterprise Server. */
+export const gitHubApiUrl = (env: Env): string => env['GITHUB_API_URL'] ?? 'https://api.github.com';
+
+export interface GitHubAccess {
+  readonly token: string;
+  /** `owner/name` */
+  readonly repository: string;
+  /** The result of `gitHubApiUrl`. */
+  readonly api: string;
+  /** Waits for the end of a rate limit. */
+  readonly wait?: (seconds: number) => Promise<void>;
+}
+
+const PER_PAGE = 100;
+/** Lists are cut off after this many pages. */
+const MAX_PAGES = 30;
+/**
+ * Seconds that one client waits for rate limits in total. The shortest job that uses a client ends after ten minutes.
+ */
+const MAX_RATE_LIMIT_WAIT_SECONDS = 300;
+
+interface Refusal {
+  /** `POST issues/7/comments` */
+  readonly asked: string;
+  /** null if there was no answer. */
+  readonly status: number | null;
+  /** GitHub's own words. */
+  readonly said: string;
+  /** If a rate limit lasts too long to wait for, the minutes until it ends; otherwise null. */
+  readonly limited: number | null;
+}
+
+/** GitHub did not fulfil a request; the message has GitHub's own words. */
+export class GitHubError extends DeployError {
+  /** null if there was no answer. */
+  readonly status: number | null;
+  constructor(refusal: Refusal) {
+    const { asked, status, said } = refusal;
+    super({
+      code: isForbidden(refusal) ? 'E_GITHUB_FORBIDDEN' : 'E_GITHUB',
+      step: 'github',
+      message: `GitHub answered ${asked} with ${status ?? 'nothing'}: ${said.slice(0, 300).replace(/\.$/, '')}.`,
+      hint: hintFor(refusal),
+    });
+    this.status = status;
+  }
+}
+
+const isForbidden = ({ status, limited }: Refusal): boolean =>
+  limited === null && (status === 401 || status === 403 || status === 404);
+
+function hintFor(refusal: Refusal): string {
+  if (refusal.limited !== null) {
+    return `This is a rate limit, not a missing permission. Run it again in ${refusal.limited} min.`;
+  }
+  if (refusal.status === 410) return "Switch Issues on in the repository's settings, under General, Features.";
+  if (isForbidden(refusal)) {
+    return "Give the job the permission that the workflow's file names; a fork's token has none.";
+  }
+  return 'Run it again. If it fails again, check whether GitHub has an outage.';
+}
+
+/** Returns a client whose methods wait for the end of a rate limit, and throw GitHubError. */
+export function createGitHubClient({ token, repository, api, wait = announceAndWait }: GitHubAccess): GitHub {
+  const client = new HttpClient('starrocks-ha', [new BearerCredentialHandler(token)], {
+    allowRetries: true,
+    maxRetries: 3,
+    headers: {
+      Accept: 'application/vnd.github+json',
+      'Content-Type': 'application/json',
+      'X-GitHub-Api-Version': '2022-11-28',
+    },
+    socketTimeout: 30_000,
+  });
+  const url = (path: string) => (path.startsWith('/') ? `${api}${path}` : `${api}/repos/${repository}/${path}`);
+  let patience = MAX_RATE_LIMIT_WAIT_SECONDS;
+  let waiting: Promise<void> | null = null;
+  /** Waits and returns true; returns false if that would take too long. */
+  const sitOut = async (seconds: number): Promise<boolean> => {
+    // Parallel requests meet the same limit and share one wait.
+    if (waiting === null) {
+      if (seconds > patience) return false;
+      patience -= seconds;
+      waiting = wait(seconds).finally(() => {
+        waiting = null;
+      });
+    }
+    await waiting;
+    return true;
+  };
+  const ask = async <T>(verb: string, path: string, body?: unknown): Promise<T> => {
+    const asked = `${verb} ${path}`;
+    for (;;) {
+      const answer = await send(client, verb, url(path), body).catch(error => {
+        throw new GitHubError({ asked, status: null, said: String(error), limited: null });
+      });
+      const { status } = answer;
+      if (status >= 200 && status < 300) return answer.value as T;
+      const said = errorMessageOf(answer);
+      const pause = rateLimitWaitSeconds({ ...answer, said }, Date.now());
+      if (pause === null) throw new GitHubError({ asked, status, said, limited: null });
+      if (!(await sitOut(pause))) throw new GitHubError({ asked, status, said, limited: Math.ceil(pause / 60) });
+    }
+  };
+  const get = <T>(path: string) => ask<T>('GET', path);
+  return {
+    get,
+    list: async <T>(path: string) => {
+      const all: T[] = [];
+      for (let page = 1; page <= MAX_PAGES; page += 1) {
+        const some = await get<T[]>(`${path}${path.includes('?') ? '&' : '?'}per_page=${PER_PAGE}&page=${page}`);
+        all.push(...some);
+        if (some.length < PER_PAGE) break;
+      }
+      return all;
+    },
+    post: (path, body) => ask('POST', path, body),
+    patch: (path, body) => ask('PATCH', path, body),
+  };
+}
+
+async function announceAndWait(seconds: number): Promise<void> {
+  process.stderr.write(`GitHub's rate limit is reached. Trying again in ${seconds} s.\n`);
+  await setTimeout(seconds * 1000);
+}
+
+interface Answer {
+  readonly status: number;
+  /** Names in lower case. */
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+  /** The parsed JSON, or the raw text if it is not JSON. */
+  readonly value: unknown;
+}
+
+async function send(client: HttpClient, verb: string, url: string, body: unknown): Promise<Answer> {
+  const response = await client.request(verb, url, body === undefined ? null : JSON.stringify(body));
+  const text = await response.readBody();
+  const { statusCode: status = 0, headers } = response.message;
+  return { status, headers, value: parsed(text) };
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+/** Returns the message and the errors that explain it: `Validation Failed: body is too long`. */
+function errorMessageOf({ value }: Answer): string {
+  if (typeof value !== 'object' || value === null) return String(value);
+  const { message, errors } = value as { readonly message?: unknown; readonly errors?: unknown };
+  const reasons = (Array.isArray(errors) ? errors : []).map(one => String(one?.message ?? one?.code ?? one));
+  return [String(message ?? 'no reason given'), ...reasons].join(': ');
+}
+
+/** The account that wrote a comment or an issue. */
+export interface Author {
+  readonly login: string;
+  readonly type: string;
+}
+
+/** Returns the token's account; null for a workflow's token, which is not allowed to read it. */
+export const tokenAccount = (github: GitHub): Promise<Author | null> => nullOnDeployError(github.get<Author>('/user'));
+
+/**
+ * Returns a test for whether an author is our own account, because anybody can copy our marker into a comment. Workflow
+ * tokens write as bots.
+ */
+export const isOwnAuthor =
+  (me: Author | null) =>
+  (author: Author | null): boolean =>
+    author !== null && (me === null ? author.type === 'Bot' : author.login === me.login);
+
+interface RefusedResponse {
+  readonly status: number;
+  /** Names in lower case. */
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+  /** GitHub's own words. */
+  readonly said: string;
+}
+
+/** Seconds to wait if a secondary limit names no time. */
+const DEFAULT_WAIT_SECONDS = 60;
+
+/**
+ * Returns the seconds until a request may be sent again; null if the refusal was no rate limit. GitHub uses 403 for
+ * both: https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
+ * @param now milliseconds since 1970
+ */
+function rateLimitWaitSeconds({ status, headers, said }: RefusedResponse, now: number): number | null {
+  if (status !== 403 && status !== 429) return null;
+  const after = integerHeader(headers['retry-after']);
+  if (after !== null) return Math.max(1, after);
+  if (headers['x-ratelimit-remaining'] === '0') {
+    const reset = integerHeader(headers['x-ratelimit-reset']);
+    // Add a second, because the limit ends with that second, not before it.
+    return reset === null ? DEFAULT_WAIT_SECONDS : Math.max(1, Math.ceil(reset - now / 1000) + 1);
+  }
+  return status === 429 || /rate limit/i.test(said) ? DEFAULT_WAIT_SECONDS : null;
+}
+
+const integerHeader = (header: string | string[] | undefined): number | null =>
+  typeof header === 'string' && /^\d+$/.test(header) ? Number(header) : null;

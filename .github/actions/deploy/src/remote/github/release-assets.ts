@@ -1,0 +1,73 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { HttpClient } from '@actions/http-client';
+import { DeployError } from '../../base/error.ts';
+import type { Env } from './client.ts';
+import { apiUrlOfServer, tokenForServer } from './server.ts';
+
+interface ReleaseAnswer {
+  readonly tag_name: string;
+  readonly assets: readonly { readonly name: string; readonly url: string }[];
+}
+
+export interface ReleaseLocation {
+  /** `github.com`, or an Enterprise Server. */
+  readonly host: string;
+  /** `owner/name` */
+  readonly repository: string;
+  /** null for the latest release */
+  readonly tag: string | null;
+}
+
+/**
+ * Downloads the package of a GitHub release into `folder`. A public repository needs no token.
+ * @returns the path of the package, and the text of SHA256SUMS
+ * @throws NoRelease
+ */
+export async function downloadRelease(
+  { host, repository, tag }: ReleaseLocation,
+  folder: string,
+  env: Env,
+): Promise<{ tarball: string; sums: string }> {
+  const token = tokenForServer(host, env);
+  const client = new HttpClient('starrocks-ha', [], { allowRetries: true, maxRetries: 3, socketTimeout: 60_000 });
+  const get = async (url: string, accept: string): Promise<Buffer> => {
+    const headers = { Accept: accept, ...(token ? { Authorization: `Bearer ${token}` } : {}) };
+    const answer = await client.get(url, headers).catch(error => {
+      throw failed(`${url} cannot be reached: ${error instanceof Error ? error.message : error}`);
+    });
+    const { statusCode } = answer.message;
+    if (statusCode === 404)
+      throw failed(`${host} shows ${tag === null ? 'no release' : `no release ${tag}`} of ${repository}`);
+    if (statusCode !== 200) throw failed(`GitHub answered ${url} with ${statusCode}`);
+    return (await answer.readBodyBuffer?.()) ?? Buffer.alloc(0);
+  };
+  const path = `${apiUrlOfServer(host, env)}/repos/${repository}/releases/${tag === null ? 'latest' : `tags/${tag}`}`;
+  const release: ReleaseAnswer = JSON.parse((await get(path, 'application/vnd.github+json')).toString());
+  const asset = async (what: string, wanted: RegExp) => {
+    const found = release.assets.find(({ name }) => wanted.test(name));
+    if (found === undefined) throw failed(`The release ${release.tag_name} of ${repository} has no ${what}`);
+    return { name: found.name, bytes: await get(found.url, 'application/octet-stream') };
+  };
+  const sums = await asset('SHA256SUMS', /^SHA256SUMS$/);
+  const packed = await asset('package', /^starrocks-ha-[\w.-]+\.tgz$/);
+  const tarball = join(folder, packed.name);
+  writeFileSync(tarball, packed.bytes);
+  return { tarball, sums: sums.bytes.toString() };
+}
+
+/** The hint for a repository that has no source of releases recorded. */
+export const RELEASE_SOURCE_HINT = 'Say it once: npm run update -- github.com/OWNER/REPOSITORY.';
+
+/** The release does not exist or cannot be reached, as opposed to being invalid. */
+export class NoReleaseError extends DeployError {
+  constructor(message: string, hint: string) {
+    super({ code: 'E_RELEASE', message, hint });
+  }
+}
+
+const failed = (what: string): NoReleaseError =>
+  new NoReleaseError(
+    `${what}.`,
+    `${RELEASE_SOURCE_HINT} The URL of a git repository gives its newest commit. A private repository needs a token in GH_TOKEN.`,
+  );

@@ -1,0 +1,188 @@
+import { isIpv6 } from '#compiler/contract/address.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { withDeadline } from '../../base/deadline.ts';
+import { DeployError } from '../../base/error.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import { shellQuote } from '../../base/shell-text.ts';
+import { noForwardingError } from '../../planner/conditions/network.ts';
+import { type Known, known, type ObservedMachine, unknown, type World } from '../../planner/world/world.ts';
+import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
+import { ConnectionPool } from '../ssh/connection-pool.ts';
+import type { SshLoginOptions } from '../ssh/login.ts';
+import type { MachineRoute } from '../starrocks/cluster-state.ts';
+import { type CachedMachineFacts, NO_CACHED_FACTS, observeCommand, parseObservation } from './observation.ts';
+
+interface Options {
+  readonly cluster: ClusterJson;
+  readonly connection: Omit<SshLoginOptions, 'limitSeconds'>;
+  /** Number of machines to connect to, and to upload to, at the same time. */
+  readonly parallelism: number;
+}
+
+const OUTPUT_BYTES = 16 * 2 ** 20;
+
+/**
+ * The machines of a run as SSH reaches them. A lost connection is replaced only after `disconnect`, because the run's lock
+ * on that machine has ended with it.
+ */
+export class Connections {
+  readonly #options: Options;
+  readonly #pool: ConnectionPool;
+  readonly #seen = new Map<string, ObservedMachine>();
+  /** Machines whose SSH servers do not forward ports. */
+  readonly #deaf = new Set<string>();
+  /** Why machines could not be reached or asked, by address. */
+  readonly unreached = new Map<string, DeployError>();
+  readonly atOnce: Semaphore;
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.#pool = new ConnectionPool(
+      { ...options.connection, limitSeconds: options.cluster.timeouts.ssh },
+      options.parallelism,
+    );
+    this.atOnce = new Semaphore(options.parallelism);
+  }
+
+  get addresses(): string[] {
+    return this.#pool.addresses;
+  }
+
+  get #limits() {
+    return { timeoutMs: this.#options.cluster.timeouts.query * 1000, maxBytes: OUTPUT_BYTES };
+  }
+
+  /** Observes the machine with one command, and connects to it first if necessary. */
+  async observe(host: CompiledHost): Promise<Known<ObservedMachine>> {
+    if (host.maintenance) return unknown('it is in maintenance');
+    return this.atOnce.run(async () => {
+      try {
+        const { address, ssh } = host;
+        const connection = this.#pool.get(address) ?? (await this.#pool.connect({ ...ssh, address }));
+        const asked = Date.now();
+        const answer = await connection.exec(observeCommand(host), this.#limits);
+        const machine = parseObservation(host, this.#options.cluster, answer, asked);
+        this.#seen.set(address, machine);
+        return known(machine);
+      } catch (error) {
+        return this.failed(host.address, error);
+      }
+    });
+  }
+
+  /** Records why a machine did not answer, and returns its state as unknown. */
+  failed(address: string, error: unknown): Known<never> {
+    if (!(error instanceof DeployError)) throw error;
+    this.unreached.set(address, error);
+    return unknown(error.problem.message.replace(/\.$/, ''));
+  }
+
+  /** Returns the facts about a machine that do not change within a run. */
+  cachedFacts(address: string): CachedMachineFacts {
+    return this.#seen.get(address) ?? NO_CACHED_FACTS;
+  }
+
+  /** @throws DeployError with the reason if the machine was not reached */
+  reached(address: string): StreamingConnection {
+    const connection = this.#pool.get(address);
+    if (connection !== undefined) return connection;
+    throw this.unreached.get(address) ?? unreachable(address);
+  }
+
+  /** Returns the access to StarRocks through this machine; undefined if the machine was not reached. */
+  ask(address: string): MachineRoute | undefined {
+    return this.#pool.get(address) === undefined ? undefined : this.wayTo(address);
+  }
+
+  /** Like `ask`, but always returns an access, which throws when used if the machine was not reached. */
+  wayTo(address: string): MachineRoute {
+    const forward: MachineRoute['forward'] = async (host, port) => {
+      try {
+        return await this.reached(address).forward(host, port);
+      } catch (error) {
+        if (isForwardingForbidden(error)) this.#deaf.add(address);
+        throw error;
+      }
+    };
+    return { address, clock_skew_ms: this.#seen.get(address)?.clock_skew_ms ?? 0, forward };
+  }
+
+  /** Returns whether the machine's SSH server forwards to the ports of its nodes; null if that cannot be tested. */
+  async forwards(host: CompiledHost): Promise<boolean | null> {
+    const port = host.fe?.ports.query_port ?? host.be[0]?.ports.be_http_port ?? host.tools?.[0]?.port;
+    const ask = this.ask(host.address);
+    if (port === undefined || ask === undefined) return null;
+    const late = () => new Error('no answer');
+    try {
+      const stream = await withDeadline(ask.forward(host.address, port), { ms: this.#limits.timeoutMs, late });
+      stream.on('error', () => undefined).destroy();
+      return true;
+    } catch (error) {
+      // A closed port is refused by the machine itself, which shows that its SSH server does forward.
+      return !isForwardingForbidden(error);
+    }
+  }
+
+  /**
+   * Counts a machine as unknown if its SSH server forwards no ports. A run reaches StarRocks through these servers, and
+   * would wait in vain for the nodes that it starts there.
+   */
+  withNonForwardingAsUnknown(hosts: World['hosts']): World['hosts'] {
+    const deaf = [...this.#deaf].map(address => [address, this.failed(address, noForwardingError(address))] as const);
+    return { ...hosts, ...Object.fromEntries(deaf) };
+  }
+
+  /** Returns the addresses of those names that this machine can resolve; undefined if it was not reached. */
+  async lookUp(names: readonly string[], on: string): Promise<ReadonlyMap<string, string> | undefined> {
+    const connection = this.#pool.get(on);
+    if (connection === undefined) return undefined;
+    const answer = await connection.exec(resolveNamesCommand(names, on), this.#limits).catch(() => null);
+    return parseResolvedNames(answer?.stdout ?? '', on);
+  }
+
+  /** Runs a command that does not change the cluster, under sudo if the machine needs that. */
+  async exec(host: CompiledHost, command: string): Promise<ExecResult> {
+    const sudo = host.ssh.sudo && !command.startsWith('sudo ') ? 'sudo -n ' : '';
+    return this.reached(host.address).exec(`${sudo}${command}`, this.#limits);
+  }
+
+  /** Ends a connection, so that the next observation opens a new one. */
+  disconnect(address: string): void {
+    this.#pool.disconnect(address);
+  }
+
+  /** Closes all connections without waiting for anything. */
+  close(): void {
+    this.#pool.close();
+  }
+}
+
+const unreachable = (address: string): DeployError =>
+  new DeployError({
+    code: 'E_UNREACHABLE',
+    host: address,
+    message: `${address} could not be reached.`,
+    hint: 'Start that machine, or check its SSH server.',
+  });
+
+/**
+ * Resolves all names in parallel, because an unknown name may take as long as the name server's timeout.
+ * @param asked the machine's address; it decides between IPv4 and IPv6 answers
+ */
+export const resolveNamesCommand = (names: readonly string[], asked: string): string =>
+  `sh -c ${shellQuote(RESOLVE_SCRIPT)} ${isIpv6(asked) ? 'ahostsv6' : 'ahostsv4'} ${names.map(shellQuote).join(' ')}`;
+
+const RESOLVE_SCRIPT = 'for name; do echo "$name $(timeout 4 getent "$0" -- "$name" | head -n 1)" & done; wait';
+
+/**
+ * Returns the address of each name that was resolved.
+ * @param asked the machine's address. It replaces a loopback answer: some machines map their own name to 127.0.1.1
+ */
+export const parseResolvedNames = (text: string, asked: string): ReadonlyMap<string, string> =>
+  new Map(
+    text.split('\n').flatMap(line => {
+      const [, name, address] = /^(\S+) (\d+\.\d+\.\d+\.\d+|[\da-f]+:[\da-f:]+)\s/.exec(line) ?? [];
+      if (name === undefined || address === undefined) return [];
+      return [[name, address === '127.0.1.1' || address === '127.0.0.1' ? asked : address] as const];
+    }),
+  );

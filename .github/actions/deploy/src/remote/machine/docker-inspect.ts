@@ -1,0 +1,262 @@
+import { parseHandWrittenConf } from '../../planner/world/conf-values.ts';
+import {
+  type Container,
+  type HandMadeContainer,
+  known,
+  type ObservedMachine,
+  unknown,
+} from '../../planner/world/world.ts';
+import { parseJsonOrNull } from './command-output.ts';
+import { handMadeDataFolders } from './container-paths.ts';
+import type { whyDockerIsUnfit } from './unfit-docker.ts';
+
+export function parseDockerStatus(
+  there: string | null,
+  error: string | null,
+  before: ObservedMachine['docker'],
+  unfit: ReturnType<typeof whyDockerIsUnfit>,
+): ObservedMachine['docker'] {
+  if (there === null) return unknown(dockerComplaint(error ?? ''));
+  if (before.known) return before;
+  if (unfit !== null) return { known: false, ...unfit };
+  const [engine = '', compose = ''] = there.split('\n');
+  // Compose has `up --pull` since 2.6.
+  if (/^v?2\.[0-5]\./.test(compose))
+    return unknown(`the Compose plugin is ${compose}, but a deploy needs 2.6 or later`);
+  return known({ engine, compose });
+}
+
+/** docker's own messages contain sockets and URLs, so three causes get a short text instead. */
+function dockerComplaint(said: string): string {
+  if (/permission denied/i.test(said)) return 'the SSH user may not use it (permission denied on its socket)';
+  if (/cannot connect to the docker daemon|is the docker daemon running/i.test(said)) return 'its daemon does not run';
+  return said.trim().replace(/\s+/g, ' ').replace(/\.$/, '') || 'its daemon does not answer';
+}
+
+/** The fields of `docker inspect` that this file reads. */
+interface Inspected {
+  readonly Id: string;
+  readonly Image: string;
+  readonly RestartCount: number;
+  readonly Name?: string;
+  readonly Config: {
+    readonly Image: string;
+    readonly Labels: Readonly<Record<string, string>> | null;
+    readonly Env?: readonly string[] | null;
+    readonly User?: string;
+  };
+  readonly HostConfig?: {
+    readonly NetworkMode?: string;
+    readonly RestartPolicy?: { readonly Name?: string };
+    readonly ExtraHosts?: readonly string[] | null;
+    readonly Memory?: number;
+    readonly NanoCpus?: number;
+    readonly CpuQuota?: number;
+    readonly CpuPeriod?: number;
+    readonly CpusetCpus?: string;
+    readonly CpusetMems?: string;
+    readonly Ulimits?: readonly { readonly Name: string; readonly Hard: number }[] | null;
+  };
+  readonly State: {
+    readonly Status: Container['state'];
+    readonly Pid: number;
+    readonly StartedAt: string;
+    readonly ExitCode?: number;
+    readonly OOMKilled?: boolean;
+    readonly Health?: { readonly Status: Container['health'] };
+  };
+  readonly Mounts: readonly { readonly Source: string; readonly Destination: string }[];
+}
+
+/** A line `<service> <container id> <digest>` of state/adopted: a hand-made container that this tool has adopted. */
+interface Adopted {
+  readonly service: string;
+  readonly digest: string;
+  readonly cluster: string;
+}
+
+export const parseAdoptedContainers = (text: string, cluster: string): Map<string, Adopted> =>
+  new Map(
+    text.split('\n').flatMap(line => {
+      const match = /^(starrocks-[a-z0-9-]+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line);
+      if (match === null) return [];
+      const [, service = '', id = '', digest = ''] = match;
+      return [[id, { service, digest, cluster }] as const];
+    }),
+  );
+
+/**
+ * A line `<service> <label> <digest>` of state/live: the container with this label has accepted live settings, and now
+ * counts as having this digest. The same line in state/declined means that it has not accepted them.
+ */
+export interface LiveDigestRecord {
+  readonly service: string;
+  readonly label: string;
+  readonly digest: string;
+}
+
+export const parseLiveDigestRecords = (text: string): LiveDigestRecord[] =>
+  text.split('\n').flatMap(line => {
+    const [, service = '', label = '', digest = ''] =
+      /^(starrocks-\S+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line) ?? [];
+    return service === '' ? [] : [{ service, label, digest }];
+  });
+
+/** Reads the settings of one process from lines `<service> <started at> <name>,<name>` of state/changing. */
+const changingIn = (text: string, process: string): readonly string[] =>
+  text
+    .split('\n')
+    .find(line => line.startsWith(`${process} `))
+    ?.slice(process.length + 1)
+    .split(',') ?? [];
+
+export const parseConfFact = (text: string): [string, string | null] => {
+  const [name = '', ...lines] = text.split('\n');
+  const conf = lines.join('\n');
+  return [name, conf.trim() === '' ? null : conf];
+};
+
+/** Adds the container's conf file, and the data folders that follow from it. */
+export function withConfFile(hand: HandMadeContainer, conf: string | null): HandMadeContainer {
+  if (conf === null) return hand;
+  const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
+  const values = parseHandWrittenConf(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
+  return { ...hand, conf, data: handMadeDataFolders(kind, values, hand.mounts) };
+}
+
+export interface InspectedContainer {
+  readonly id: string;
+  readonly pid: number;
+  /** The cluster's name; '' if this tool has neither created nor adopted the container. */
+  readonly cluster: string;
+  readonly container: Container;
+  readonly hand: HandMadeContainer | null;
+}
+
+export function parseInspectedContainers(
+  text: string | null,
+  adopted: ReadonlyMap<string, Adopted>,
+  ofImages: ReadonlyMap<string, ReadonlySet<string>>,
+  {
+    settled = [],
+    declined = [],
+    changing = '',
+  }: {
+    readonly settled?: readonly LiveDigestRecord[];
+    readonly declined?: readonly LiveDigestRecord[];
+    readonly changing?: string;
+  } = {},
+): InspectedContainer[] {
+  return (parseJsonOrNull<Inspected[]>(text) ?? []).map(one => {
+    const labels = one.Config.Labels ?? {};
+    const taken = labels['starrocks-ha.cluster'] === undefined ? adopted.get(one.Id) : undefined;
+    const service = labels['starrocks-ha.service'] ?? taken?.service ?? '';
+    const label = labels['starrocks-ha.digest'] ?? taken?.digest ?? '';
+    const digestOf = (lines: readonly LiveDigestRecord[]) =>
+      lines.find(line => line.service === service && line.label === label)?.digest;
+    const declines = digestOf(declined);
+    const changes = changingIn(changing, `${service} ${one.State.StartedAt}`);
+    const memory = one.HostConfig?.Memory ?? 0;
+    const mounts = Object.fromEntries(one.Mounts.map(mount => [mount.Destination, mount.Source]));
+    return {
+      id: one.Id,
+      pid: one.State.Pid,
+      cluster: labels['starrocks-ha.cluster'] ?? taken?.cluster ?? '',
+      container: {
+        service,
+        digest: digestOf(settled) ?? label,
+        ...(declines !== undefined && { declines }),
+        ...(changes.length > 0 && { changing: changes }),
+        image: one.Config.Image,
+        image_id: one.Image,
+        state: one.State.Status,
+        health: one.State.Health?.Status ?? 'none',
+        started_at: one.State.StartedAt,
+        restarts: one.RestartCount,
+        ...(memory > 0 && { memory }),
+        ...exitOf(one.State),
+        mounts,
+      },
+      hand: handMade(one, mounts, ofImages.get(one.Image)),
+    };
+  });
+}
+
+const exitOf = ({ ExitCode = 0, OOMKilled = false }: Inspected['State']): Pick<Container, 'exit'> =>
+  ExitCode === 0 && !OOMKilled ? {} : { exit: { code: ExitCode, oom_killed: OOMKilled } };
+
+function handMade(
+  one: Inspected,
+  mounts: Readonly<Record<string, string>>,
+  ofImage: ReadonlySet<string> = new Set(),
+): HandMadeContainer | null {
+  const service = one.Name?.replace(/^\//, '') ?? '';
+  if (!/^starrocks-(fe|cn|be(-\d+)?)$/.test(service)) return null;
+  const env = (one.Config.Env ?? []).map(entry => {
+    const [name = '', ...value] = entry.split('=');
+    return [name, value.join('=')] as const;
+  });
+  const composeFile = one.Config.Labels?.['com.docker.compose.project.config_files']?.split(',')[0];
+  return {
+    service,
+    id: one.Id,
+    image: one.Config.Image,
+    state: one.State.Status,
+    started_at: one.State.StartedAt,
+    mounts,
+    network: one.HostConfig?.NetworkMode ?? '?',
+    restart_policy: one.HostConfig?.RestartPolicy?.Name || 'no',
+    env: Object.fromEntries(env),
+    env_of_image: env.flatMap(([name, value]) => (ofImage.has(`${name}=${value}`) ? [name] : [])),
+    ...limitsOf(one.HostConfig),
+    ...(one.Config.User && { user: one.Config.User }),
+    ...(one.HostConfig?.ExtraHosts?.length && { extra_hosts: one.HostConfig.ExtraHosts }),
+    ...(composeFile !== undefined && { compose_file: composeFile }),
+    conf: null,
+    conf_differs: [],
+  };
+}
+
+/** Docker has two forms of a CPU limit: billionths of a CPU, or microseconds of each period (0.1 s by default). */
+function limitsOf(
+  config: Inspected['HostConfig'] = {},
+): Pick<HandMadeContainer, 'cpus' | 'cpuset' | 'memory_nodes' | 'limits'> {
+  const { NanoCpus = 0, CpuQuota = 0, CpuPeriod = 0, CpusetCpus = '', CpusetMems = '', Ulimits } = config;
+  const cpus = NanoCpus > 0 ? NanoCpus / 1e9 : CpuQuota / (CpuPeriod || 100_000);
+  const limits = (Ulimits ?? []).flatMap(({ Name, Hard }) =>
+    ['core', 'memlock', 'stack'].includes(Name) ? [[Name, Hard] as const] : [],
+  );
+  return {
+    ...(cpus > 0 && { cpus }),
+    ...(CpusetCpus !== '' && { cpuset: CpusetCpus }),
+    ...(CpusetMems !== '' && { memory_nodes: CpusetMems }),
+    ...(limits.length > 0 && { limits: Object.fromEntries(limits) }),
+  };
+}
+
+/** One line of `docker ps --format json`. */
+interface Listed {
+  readonly ID: string;
+  readonly Names: string;
+  readonly Image: string;
+  readonly Command: string;
+  readonly Labels: string;
+}
+
+/** A replacement for docker may print anything: skip lines that name no container. */
+const isListed = (one: Partial<Listed> | null): one is Listed =>
+  one !== null && [one.ID, one.Names, one.Image, one.Command, one.Labels].every(value => typeof value === 'string');
+
+export function foreignContainers(text: string, cluster: string, own: ReadonlySet<string>): string[] {
+  return text.split('\n').flatMap(line => {
+    const one = parseJsonOrNull<Partial<Listed>>(line);
+    if (!isListed(one) || own.has(one.ID)) return [];
+    if (one.Labels.split(',').includes(`starrocks-ha.cluster=${cluster}`)) return [];
+    const starrocks =
+      /(^|\/)(starrocks|fe-ubuntu|be-ubuntu|cn-ubuntu|allin1-ubuntu)\b/.test(one.Image) ||
+      /start_[fbc]en?\.sh|[fbc]en?_entrypoint\.sh/.test(one.Command);
+    const [, other] = /(?:^|,)starrocks-ha\.cluster=([^,]*)/.exec(one.Labels) ?? [];
+    if (other !== undefined) return [`the container ${one.Names} of the cluster ${other} of this program`];
+    return starrocks ? [`the container ${one.Names} (${one.Image})`] : [];
+  });
+}

@@ -1,0 +1,167 @@
+import type { Duplex, Readable } from 'node:stream';
+import { DeployError } from '../../base/error.ts';
+import { connectionLostError } from '../ssh/connection.ts';
+
+/** A request to session.sh: an operation with its arguments and its standard input. */
+export interface SessionRequest {
+  readonly op: string;
+  readonly words: readonly string[];
+  readonly payload?: Buffer;
+}
+
+export interface SessionResponse {
+  readonly code: number;
+  readonly output: Buffer;
+}
+
+const PING_MS = 10_000;
+/** How long the shell gets to exit and release the lock. */
+const RELEASE_MS = 5_000;
+const STDERR_WAIT_MS = 500;
+/** Arguments that fit into the header save the shell a second read. */
+const HEADER_BYTES = 2048;
+const ANSWER_HEADER_BYTES = 64;
+const NEWLINE = 10;
+
+function frame({ op, words, payload = Buffer.alloc(0) }: SessionRequest): Buffer {
+  if (words.some(word => word.includes('\0'))) throw new Error('NUL cannot be part of a request');
+  const block = words.map(word => `${escaped(word)}\n`).join('');
+  const first = `${op} ${block.length} ${payload.length}\n`;
+  const fits = first.length + block.length < HEADER_BYTES;
+  const header = `${first}${fits ? block : ''}`.padEnd(HEADER_BYTES - 1);
+  // Without the full stop, the shell's command substitution would drop newlines at the end.
+  return Buffer.concat([Buffer.from(`${header}.${fits ? '' : block}`), payload]);
+}
+
+/** Encodes a word for the shell's own `printf %b`: starting a program for each word would take longer than the work. */
+const escaped = (word: string): string =>
+  word.replace(/[^\w./:@=+-]/gu, character =>
+    [...Buffer.from(character)].map(byte => `\\0${byte.toString(8).padStart(3, '0')}`).join(''),
+  );
+
+interface Waiting {
+  readonly resolve: (answer: SessionResponse) => void;
+  readonly reject: (error: DeployError) => void;
+  readonly what: string;
+  readonly seconds: number;
+}
+
+/** Matches answers to requests by their order on one stream. */
+export class FrameChannel {
+  readonly #stream: Duplex;
+  readonly #address: string;
+  readonly #nonce: string;
+  readonly #waiting: Waiting[] = [];
+  readonly #ended: Promise<void>;
+  #resolveEnded: () => void = () => undefined;
+  readonly #ping: NodeJS.Timeout;
+  #timer: NodeJS.Timeout | undefined;
+  #line: Buffer[] = [];
+  #complaints = '';
+  #over = false;
+
+  constructor(stream: Duplex, stderr: Readable, nonce: string, address: string) {
+    this.#stream = stream;
+    this.#nonce = nonce;
+    this.#address = address;
+    this.#ended = new Promise(resolve => {
+      this.#resolveEnded = resolve;
+    });
+    this.#ping = setInterval(() => stream.write(frame({ op: 'ping', words: [] })), PING_MS);
+    stderr.on('data', (chunk: Buffer) => {
+      this.#complaints = `${this.#complaints}${chunk.toString('utf8')}`.slice(-2000);
+    });
+    stream.on('data', (chunk: Buffer) => this.#take(chunk));
+    const over = () => {
+      if (stderr.readableEnded || stderr.destroyed) return this.#end();
+      // The shell's last error message may still be on its way: wait for it, but not for long.
+      for (const event of ['end', 'close']) stderr.once(event, () => this.#end());
+      setTimeout(() => this.#end(), STDERR_WAIT_MS);
+    };
+    // Without this handler, a connection that is cut during a write would end the process.
+    stream.on('error', over);
+    stream.once('end', over).once('close', over);
+  }
+
+  ask(request: SessionRequest, what: string, seconds: number): Promise<SessionResponse> {
+    if (this.#over) return Promise.reject(this.#lost(what));
+    this.#stream.write(frame(request));
+    return this.answer(what, seconds);
+  }
+
+  answer(what: string, seconds: number): Promise<SessionResponse> {
+    if (this.#over) return Promise.reject(this.#lost(what));
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ resolve, reject, what, seconds });
+      if (this.#waiting.length === 1) this.#watch();
+    });
+  }
+
+  /** Tells the shell to end after the requests that it already has. */
+  release(): void {
+    clearInterval(this.#ping);
+    if (!this.#over && !this.#stream.writableEnded) this.#stream.end(frame({ op: 'release', words: [] }));
+  }
+
+  async close(): Promise<void> {
+    this.release();
+    const timer = setTimeout(() => this.#end(), RELEASE_MS);
+    await this.#ended;
+    clearTimeout(timer);
+    this.#stream.destroy();
+  }
+
+  /** Times only the first request, because the machine answers them one by one. */
+  #watch(): void {
+    clearTimeout(this.#timer);
+    const [first] = this.#waiting;
+    if (first !== undefined) this.#timer = setTimeout(() => this.#tooLate(first), first.seconds * 1000);
+  }
+
+  /** Ends the session after a timeout: a late answer would be taken for the answer to the next request. */
+  #tooLate({ what, seconds }: Waiting): void {
+    const error = new DeployError({
+      code: 'E_SSH_TIMEOUT',
+      host: this.#address,
+      message: `${this.#address} did not answer within ${seconds} s while ${what}.`,
+      hint: 'Check whether the machine is overloaded or its Docker hangs, then deploy again: the next run checks the machine and continues.',
+    });
+    this.#waiting.shift()?.reject(error);
+    this.#end();
+    this.#stream.destroy();
+  }
+
+  #end(): void {
+    this.#over = true;
+    clearInterval(this.#ping);
+    clearTimeout(this.#timer);
+    for (const { reject, what } of this.#waiting.splice(0)) reject(this.#lost(what));
+    this.#resolveEnded();
+  }
+
+  #take(chunk: Buffer): void {
+    let rest = chunk;
+    for (let at = rest.indexOf(NEWLINE); at >= 0; at = rest.indexOf(NEWLINE)) {
+      this.#read(Buffer.concat([...this.#line, rest.subarray(0, at)]).toString('latin1'));
+      this.#line = [];
+      rest = rest.subarray(at + 1);
+    }
+    if (rest.length > 0) this.#line.push(rest);
+  }
+
+  #read(line: string): void {
+    const plain = line.startsWith('= ');
+    const bytes = plain ? Buffer.from(line.slice(2)) : Buffer.from(line, 'base64');
+    const [nonce, , code] = bytes.toString('latin1', 0, ANSWER_HEADER_BYTES).trimEnd().split(' ');
+    // Skip the output of the login shell, which lacks the nonce.
+    if (nonce !== this.#nonce) return;
+    this.#waiting.shift()?.resolve({ code: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
+    this.#watch();
+  }
+
+  #lost(what: string): DeployError {
+    const said = this.#complaints.trim();
+    const error = connectionLostError(this.#address, what);
+    return said === '' ? error : new DeployError({ ...error.problem, detail: said.split('\n') });
+  }
+}

@@ -1,0 +1,25 @@
+import { minifyScript, shellQuote } from '../../base/shell-text.ts';
+import { type MachineChange, SYSCTL_FILE } from '../../planner/conditions/condition.ts';
+import makeChangeScript from './make-change.sh';
+
+/** The name under which the script runs, so that people find it among the processes of a machine. */
+export const CHANGE_SCRIPT_NAME = 'starrocks-ha-change';
+
+function words(change: MachineChange): readonly string[] {
+  switch (change.kind) {
+    case 'setting':
+      return ['setting', SYSCTL_FILE, change.name, change.value];
+    case 'write':
+    case 'add':
+      return [change.kind, change.path, ...change.lines];
+    case 'run':
+    case 'try':
+      return ['run', ...change.words];
+  }
+}
+
+/** Returns the command that applies one fix to a machine. The script is constant; values are passed as arguments. */
+export const makeChangeCommand = (change: MachineChange): string =>
+  ['sh', '-c', shellQuote(minifyScript(makeChangeScript)), CHANGE_SCRIPT_NAME, ...words(change).map(shellQuote)].join(
+    ' ',
+  );

@@ -1,0 +1,33 @@
+import { shellQuote } from '../../base/shell-text.ts';
+import { LIST_DISKS_COMMAND, parseDataDisks } from '../../planner/conditions/disks.ts';
+
+/** Facts of a machine from which `init` proposes answers. */
+export interface NewMachineFacts {
+  readonly isRoot: boolean;
+  /** May the user become root without a password? */
+  readonly sudo: boolean;
+  /** Free bytes by mount point. */
+  readonly free: ReadonlyMap<string, number>;
+}
+
+const SCRIPT = `echo "uid $(id -u)"
+sudo -n true 2>/dev/null && echo sudo
+echo "disks $(${LIST_DISKS_COMMAND})"`;
+
+/** Changes nothing on the machine. */
+export const newMachineCommand = `sh -c ${shellQuote(SCRIPT)}`;
+
+/** @returns null if the command did not run, as when a login shell only prints which user to log in as */
+export function parseNewMachine(text: string): NewMachineFacts | null {
+  const uid = /^uid (\d+)$/m.exec(text)?.[1];
+  if (uid === undefined) return null;
+  return {
+    isRoot: uid === '0',
+    sudo: /^sudo$/m.test(text),
+    free: parseDataDisks(/^disks (.*)$/m.exec(text)?.[1] ?? ''),
+  };
+}
+
+/** Returns the user from the message with which cloud images refuse a login as root. */
+export const suggestedLoginUser = (text: string): string | undefined =>
+  /log ?in as the user "([\w.-]+)"/i.exec(text)?.[1];

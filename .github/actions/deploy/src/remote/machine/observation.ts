@@ -1,0 +1,361 @@
+import { readFileSync } from 'node:fs';
+import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../../base/error.ts';
+import { shellQuote } from '../../base/shell-text.ts';
+import { becomeRootHint } from '../../planner/conditions/access.ts';
+import { DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
+import { allServicesOf, nodeServicesOf, openedPorts } from '../../planner/world/placement.ts';
+import { type DeployMarker, type LockOwner, type ObservedMachine, unknown } from '../../planner/world/world.ts';
+import { groupLines, parseImageEnv, parseJsonOrNull } from './command-output.ts';
+import {
+  foreignContainers,
+  parseAdoptedContainers,
+  parseConfFact,
+  parseDockerStatus,
+  parseInspectedContainers,
+  parseLiveDigestRecords,
+  withConfFile,
+} from './docker-inspect.ts';
+import observeScript from './observe.sh';
+import { foreignProcesses, parseListeners } from './processes.ts';
+import { parseBeData, parseDataCopies, parseDisks, parseFeData } from './stored-data.ts';
+import { whyDockerIsUnfit } from './unfit-docker.ts';
+
+const foldersFor = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
+  folders.filter(folder => folder.use === use).map(folder => folder.host);
+
+/** state/ folder of a service: `state/fe`, `state/be`, `state/be-1` … */
+export const stateFolder = (host: CompiledHost, name: ServiceName): string =>
+  `${host.deploy_dir}/state/${name.replace('starrocks-', '')}`;
+
+/** The folder is next to where an FE's metadata would be (`feMountSources` in the compiler). */
+const stateCopyWithoutFe = ({ deploy_dir, fe_meta }: CompiledHost): string =>
+  fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`;
+
+/** Facts that do not change within a run, so that later observations need not ask again. */
+export type CachedMachineFacts = Pick<ObservedMachine, 'docker' | 'images'>;
+
+export const NO_CACHED_FACTS: CachedMachineFacts = { docker: unknown('it was not asked yet'), images: {} };
+
+/** Arguments of observe.sh for one host. */
+export function observeArguments(host: CompiledHost, before: CachedMachineFacts): string[] {
+  const services = nodeServicesOf(host);
+  const containers = allServicesOf(host);
+  const one = (folders: string[]): string => folders[0] ?? '';
+  const disks = new Set([
+    host.deploy_dir,
+    ...services.flatMap(({ folders }) => [...foldersFor(folders, 'meta'), ...foldersFor(folders, 'storage')]),
+  ]);
+  return [
+    host.deploy_dir,
+    ...(before.docker.known ? ['again'] : []),
+    'fe',
+    // Check machines without an FE too: metadata from an earlier FE forbids founding a cluster there.
+    host.fe === null ? (host.fe_meta ?? `${host.deploy_dir}/data/fe/meta`) : one(foldersFor(host.fe.folders, 'meta')),
+    stateFolder(host, 'starrocks-fe'),
+    host.fe === null ? stateCopyWithoutFe(host) : one(foldersFor(host.fe.folders, 'state-copy')),
+    ...host.be.flatMap(({ name, folders }) => {
+      const storage = foldersFor(folders, 'storage');
+      return [
+        'be',
+        name,
+        stateFolder(host, name),
+        one(foldersFor(folders, 'state-copy')),
+        String(storage.length),
+        ...storage,
+      ];
+    }),
+    ...host.files.flatMap(({ path, service, sha256 }) =>
+      (service !== null && isKeyValueFile(path)) || DEFINITION_FILES.includes(path) ? ['conf', path, sha256] : [],
+    ),
+    ...containers.flatMap(service => Object.values(openedPorts(service)).flatMap(port => ['port', String(port)])),
+    ...[...new Set(containers.map(({ image }) => image))].flatMap(image =>
+      before.images[image] ? [] : ['image', image],
+    ),
+    'disk',
+    ...disks,
+  ];
+}
+
+/** The command line that observes a machine and changes nothing. */
+export const observeCommand = (host: CompiledHost): string =>
+  [
+    ...(host.ssh.sudo ? ['sudo', '-n'] : []),
+    'sh',
+    '-c',
+    shellQuote(observeScript),
+    'sh',
+    ...observeArguments(host, NO_CACHED_FACTS).map(shellQuote),
+  ].join(' ');
+
+/**
+ * Parses the output of observe.sh. Call it as soon as the output has arrived.
+ * @param asked when the command was sent, in milliseconds since the epoch by the runner's clock
+ * @param before the same value as for `observeArguments`
+ * @throws DeployError E_SUDO, E_OBSERVE, E_LOGIN_SHELL, E_TOOLS, E_PERMISSION
+ */
+export function parseObservation(
+  host: CompiledHost,
+  cluster: ClusterJson,
+  answer: ObserveOutput,
+  asked: number,
+  before: CachedMachineFacts = NO_CACHED_FACTS,
+): ObservedMachine {
+  const facts = factsOf(answer.stdout);
+  if (facts.at(-1)?.name !== 'end') throw incompleteObservationError(host, answer);
+  const found = (name: string): string | null => facts.find(fact => fact.name === name)?.text ?? null;
+  const text = (name: string): string => found(name) ?? '';
+  const all = (name: string): string[] => facts.filter(fact => fact.name === name).map(fact => fact.text);
+  const lacking = all('lacking');
+  if (lacking.length > 0) throw missingToolsError(host, lacking);
+  const unseen = all('unseen');
+  if (unseen.length > 0) throw unreadableDataError(host, [...new Set(unseen)]);
+  const adopted = parseAdoptedContainers(text('adopted'), cluster.cluster);
+  const inspected = parseInspectedContainers(found('inspected'), adopted, parseImageEnv(text('image-env')), {
+    settled: parseLiveDigestRecords(text('live')),
+    declined: parseLiveDigestRecords(text('declined')),
+    changing: text('changing'),
+  });
+  const containers = inspected.filter(({ cluster: name }) => name === cluster.cluster);
+  const unfit = whyDockerIsUnfit(host, {
+    info: text('docker-info'),
+    hostname: text('hostname'),
+    endpoint: text('docker-host'),
+    proven: inspected.some(({ container }) => !container.started_at.startsWith('0')),
+  });
+  const confs = new Map(all('conf').map(parseConfFact));
+  // A hand-made container may have the name of our service: its ports then count as the service's, not as a stranger's.
+  const pids = new Map(
+    inspected.flatMap(({ pid, id, cluster: name, container, hand }) => {
+      const service = name === cluster.cluster ? container.service : name === '' ? hand?.service : undefined;
+      return service === undefined ? [] : [[String(pid), service] as const, [id, service] as const];
+    }),
+  );
+  const [memory, clock = ''] = text('machine').split('\n');
+  if (!/^\d{9,11}$/.test(clock)) throw unreadableClockError(host, clock);
+  return {
+    clock_skew_ms: skew(Number(clock) * 1000, asked, Date.now()),
+    docker: parseDockerStatus(found('docker'), found('docker-error'), before.docker, unfit),
+    marker: markerOf(found('marker')),
+    files: asCompiled(filesOf(text('files')), text('definitions')),
+    ...(found('text') !== null && { texts: Object.fromEntries(all('text').map(splitNamedFact)) }),
+    ...(found('left') !== null && { left_unseen: lines(text('left')).map(note => note.split(' ')[0] ?? '') }),
+    staged: text('staged')
+      .split('\n')
+      .filter(name => /^[0-9a-f]{64}$/.test(name)),
+    containers: containers.map(({ container }) => container),
+    by_hand: inspected.flatMap(({ cluster: name, hand }) =>
+      name === '' && hand !== null ? [withConfFile(hand, confs.get(hand.service) ?? null)] : [],
+    ),
+    strangers: [
+      ...foreignContainers(text('containers'), cluster.cluster, new Set(containers.map(({ id }) => id))),
+      ...foreignProcesses(text('starrocks'), pids),
+    ],
+    vacant: lines(text('vacant')),
+    ...parseDataCopies(text('copies'), Number(clock)),
+    ...(found('taken') !== null && { taken: lines(text('taken')) }),
+    ...(found('brought') !== null && { brought: lines(text('brought')) }),
+    ...(found('unmounted') !== null && { unmounted: lines(text('unmounted')) }),
+    fe: parseFeData(text('fe')),
+    be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host))),
+    listeners: parseListeners(host, text('listening'), text('holders'), pids),
+    ...keepalivedOf(text('keepalived')),
+    disks: parseDisks(text('disks'), text('df')),
+    memory: Number(memory) * 1024,
+    images: { ...before.images, ...imagesOf(text('images')) },
+    lock: found('lock') === null ? null : lockOf(text('lock')),
+    ...rebootOf(text('reboot'), Number(clock)),
+    ...(isThisMachine(text('boot')) && { own: true }),
+    ...(/^[1-9]/.test(text('uid')) && { visitor: true }),
+  };
+}
+
+const lines = (text: string): string[] => text.split('\n').filter(line => line !== '');
+
+/** @param text the address, `ready` or `waits`, and `holds` if the machine has the address */
+function keepalivedOf(text: string): Pick<ObservedMachine, 'keepalived'> {
+  const [address = '', state, holds] = text.split(' ');
+  return address === '' ? {} : { keepalived: { address, ready: state === 'ready', holds: holds === 'holds' } };
+}
+
+const DAY_SECONDS = 86_400;
+
+/**
+ * @param text `due` and the boot id when the reboot was planned, or `done` and the time; then the current boot id
+ * @param clock the machine's time, in seconds
+ */
+function rebootOf(text: string, clock: number): Pick<ObservedMachine, 'reboot'> {
+  const [word, value, boot] = text.split(' ');
+  if (word === 'due') return { reboot: value === boot ? 'due' : 'back' };
+  return word === 'done' && clock - Number(value) < DAY_SECONDS ? { reboot: 'done' } : {};
+}
+
+/**
+ * Returns the machine's clock skew in milliseconds, less the round trip, so that a slow answer does not look like a
+ * wrong clock.
+ * @param clock the machine's time in milliseconds, rounded down to a whole second
+ */
+const skew = (clock: number, asked: number, received: number): number =>
+  Math.max(0, clock - received) + Math.min(0, clock + 1000 - asked);
+
+const NEWLINE = 10;
+
+const SEEN = '\nseen\n';
+
+/** Takes the last match, because a login shell may print a similar line before the answer. */
+function decodeAnswer(stdout: string): Buffer {
+  const [, base64 = ''] = [...stdout.matchAll(/^seen ([A-Za-z0-9+/]+={0,2})$/gm)].at(-1) ?? [];
+  return Buffer.from(base64, 'base64');
+}
+
+/** Stops at the first fact that is cut off. */
+function factsOf(stdout: string | Buffer): { name: string; text: string }[] {
+  const bytes = typeof stdout === 'string' ? decodeAnswer(stdout) : stdout.subarray(stdout.indexOf(SEEN) + SEEN.length);
+  const facts: { name: string; text: string }[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const head = bytes.indexOf(NEWLINE, at);
+    const [, name, length] = /^([a-z-]+) (\d+)$/.exec(bytes.toString('latin1', at, head)) ?? [];
+    const end = head + 1 + Number(length);
+    if (head < 0 || name === undefined || bytes[end] !== NEWLINE) break;
+    facts.push({ name, text: bytes.toString('utf8', head + 1, end) });
+    at = end + 1;
+  }
+  return facts;
+}
+
+/** Accepts any JSON, because another version or a person may have written the file. */
+function markerOf(text: string | null): DeployMarker | null {
+  const found = parseJsonOrNull<Record<string, unknown>>(text);
+  if (found === null || typeof found !== 'object') return null;
+  const value = (key: keyof DeployMarker): string => (typeof found[key] === 'string' ? found[key] : '');
+  return {
+    cluster: value('cluster'),
+    repository: value('repository'),
+    commit: value('commit'),
+    run: value('run'),
+    time: value('time'),
+  };
+}
+
+const filesOf = (text: string): Record<string, string> =>
+  Object.fromEntries(
+    text.split('\n').flatMap(line => {
+      const match = /^\\?([0-9a-f]{64}) [ *]\.\/(.+)$/.exec(line);
+      return match?.[1] === undefined || match[2] === undefined ? [] : [[match[2], match[1]]];
+    }),
+  );
+
+/** Splits a fact whose first line is a name. */
+const splitNamedFact = (text: string): [string, string] => {
+  const [name = ''] = text.split('\n', 1);
+  return [name, text.slice(name.length + 1)];
+};
+
+/**
+ * While a container keeps an older definition, docker-compose.yml holds that definition (definitions.sh). This reports
+ * such a file with the hash of the compiled file that it replaces.
+ * @param definitions the SHA-256 of that file, of the compiled file, and of .env
+ */
+function asCompiled(files: Record<string, string>, definitions: string): Record<string, string> {
+  const [kept, compiled] = definitions.match(/^[0-9a-f]{64}/gm) ?? [];
+  return compiled === undefined || files['docker-compose.yml'] !== kept
+    ? files
+    : { ...files, 'docker-compose.yml': compiled };
+}
+
+const imagesOf = (text: string): Record<string, string | null> =>
+  Object.fromEntries(
+    groupLines(text, 1).map(([line = '']) => {
+      const [reference = '', id = ''] = line.split(' ');
+      return [reference, id === '' ? null : id];
+    }),
+  );
+
+const lockOf = (text: string): LockOwner => ({
+  run: '',
+  actor: '',
+  commit: '',
+  since: '',
+  ...parseJsonOrNull<LockOwner>(text),
+});
+
+interface ObserveOutput {
+  /** A session sends bytes; a single command prints base64 text. */
+  readonly stdout: string | Buffer;
+  readonly stderr: string;
+  readonly code: number | null;
+}
+
+const unreadableClockError = ({ address }: CompiledHost, said: string): DeployError =>
+  new DeployError({
+    code: 'E_OBSERVE',
+    host: address,
+    step: 'observe',
+    message: `\`date +%s\` on ${address} printed ${JSON.stringify(said.slice(0, 100))} instead of the seconds since 1970.`,
+    hint: 'Install coreutils on that machine, or check which other `date` comes first in its PATH.',
+  });
+
+/** csh and tcsh do not understand a script between quotes; their error depends on the word at which they stop. */
+const CSH =
+  /endif not found|Unmatched ['"]|Missing }|Badly placed|Event not found|Undefined variable|Illegal variable/i;
+
+function incompleteObservationError(host: CompiledHost, { stderr, code }: ObserveOutput): DeployError {
+  const said = stderr.trim().split('\n').at(-1)?.slice(0, 300) ?? '';
+  if (/^sudo:|\bsudo: (command )?not found/m.test(stderr)) {
+    return new DeployError({
+      code: 'E_SUDO',
+      host: host.address,
+      step: 'observe',
+      message: `sudo on ${host.address} does not let ${host.ssh.user} run commands without a password: ${said}.`,
+      hint: `Add a file to /etc/sudoers.d with \`${host.ssh.user} ALL=(ALL) NOPASSWD: ALL\`, or take \`sudo: true\` out of cluster.yaml.`,
+    });
+  }
+  if (CSH.test(stderr)) {
+    return new DeployError({
+      code: 'E_LOGIN_SHELL',
+      host: host.address,
+      step: 'observe',
+      message: `The login shell of ${host.ssh.user} on ${host.address} is csh or tcsh, which cannot run the commands of a deploy: ${said}.`,
+      hint: `Change it with \`sudo chsh -s /bin/bash ${host.ssh.user}\`, or set another \`ssh: { user }\` in cluster.yaml.`,
+    });
+  }
+  return new DeployError({
+    code: 'E_OBSERVE',
+    host: host.address,
+    step: 'observe',
+    message: `${host.address} did not answer as expected (exit ${code ?? 'none'}${said === '' ? '' : `: ${said}`}).`,
+    hint: 'Log in there with the same user. Check that the shell starts, and that sh, coreutils, awk and util-linux are installed.',
+  });
+}
+
+const missingToolsError = ({ address }: CompiledHost, lacking: readonly string[]): DeployError =>
+  new DeployError({
+    code: 'E_TOOLS',
+    host: address,
+    step: 'observe',
+    message: `${address} has no ${lacking.join(', no ')}, but this run needs that to check the machine.`,
+    hint: 'Install coreutils, findutils, grep, sed, an awk, tar and util-linux on that machine.',
+  });
+
+const unreadableDataError = (host: CompiledHost, paths: readonly string[]): DeployError =>
+  new DeployError({
+    code: 'E_PERMISSION',
+    host: host.address,
+    step: 'observe',
+    message: `The user ${host.ssh.user} may not look into ${paths.join(', ')} on ${host.address}, so its contents are unknown.`,
+    hint: `To be root there, ${becomeRootHint(host)}.`,
+  });
+
+/**
+ * Returns whether this process runs on the machine with that boot id, maybe in a container. Containers share the id, and
+ * it is the same whatever address or bastion leads to the machine.
+ */
+function isThisMachine(bootId: string): boolean {
+  try {
+    const file = process.env['BOOT_ID_FILE'] ?? '/proc/sys/kernel/random/boot_id';
+    return bootId !== '' && readFileSync(file, 'utf8').trim() === bootId;
+  } catch {
+    // Only Linux has the file.
+    return false;
+  }
+}

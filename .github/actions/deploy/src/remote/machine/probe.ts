@@ -1,0 +1,149 @@
+import { hostPort } from '#compiler/contract/address.ts';
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../../base/error.ts';
+import { shellQuote } from '../../base/shell-text.ts';
+import { MACHINE_CONDITIONS } from '../../planner/conditions/all-conditions.ts';
+import {
+  CONNECT_RESULTS,
+  type ConnectResult,
+  type MachineTask,
+  taskNeedsCondition,
+} from '../../planner/conditions/condition.ts';
+import probeScript from './probe.sh';
+
+/** A question for one machine that a normal observation does not answer: see probe.sh. */
+export type ProbeQuestion =
+  | { readonly kind: 'container'; readonly service: ServiceName }
+  | { readonly kind: 'log'; readonly service: ServiceName; readonly lines: number }
+  /** `name` is the path below the machine's log folder, such as `starrocks-fe/fe.log`. */
+  | { readonly kind: 'file'; readonly name: string; readonly path: string; readonly lines: number }
+  /** Can this machine reach that port? */
+  | { readonly kind: 'tcp'; readonly address: string; readonly port: number }
+  /** Can this machine reach the registry of the image? */
+  | { readonly kind: 'registry'; readonly image: string }
+  /** The facts that conditions need: those for the task in `before`, or all. */
+  | {
+      readonly kind: 'machine';
+      readonly address: string;
+      readonly folder: string;
+      readonly before?: MachineTask;
+      /** The names of all machines, if the cluster addresses them by name. */
+      readonly names?: readonly string[];
+    };
+
+export interface ContainerState {
+  readonly status: string;
+  readonly exit_code: number;
+  readonly oom_killed: boolean;
+  readonly restarts: number;
+  /** The engine's own message, for example the reason why the container could not start. */
+  readonly error: string;
+}
+
+export interface ProbeAnswer {
+  readonly containers: Readonly<Record<string, ContainerState>>;
+  /** Container logs as `<service>/container.log`, files under their names; empty ones are left out. */
+  readonly logs: readonly { readonly name: string; readonly text: string }[];
+  /** Keys are `address:port`, and the image for its registry. */
+  readonly reach: Readonly<Record<string, ConnectResult>>;
+  /** Facts by name; '?' if the machine could not tell. */
+  readonly machine: Readonly<Record<string, string>>;
+}
+
+const words = (question: ProbeQuestion): string[] => {
+  switch (question.kind) {
+    case 'container':
+      return ['container', question.service];
+    case 'log':
+      return ['log', question.service, String(question.lines)];
+    case 'file':
+      return ['file', question.name, question.path, String(question.lines)];
+    case 'tcp':
+      return ['tcp', question.address, String(question.port)];
+    case 'registry':
+      return ['registry', question.image];
+    case 'machine':
+      return [
+        question.kind,
+        question.address,
+        question.folder,
+        factsBefore(question.before).join(' '),
+        question.names?.join(' ') ?? '',
+      ];
+  }
+};
+
+/** Returns the facts to ask for before a task. Skips conditions that every observation already covers. */
+const factsBefore = (task?: MachineTask): string[] => [
+  ...commandsOf(
+    MACHINE_CONDITIONS.filter(one => task === undefined || (one.asks !== null && taskNeedsCondition(task, one))),
+  ).keys(),
+];
+
+/** Returns the shell commands by fact name. Several conditions may ask for the same fact. */
+const commandsOf = (conditions: typeof MACHINE_CONDITIONS): ReadonlyMap<string, string> =>
+  new Map(conditions.flatMap(({ asks, fixAsks }) => Object.entries({ ...asks, ...fixAsks })));
+
+/** probe.sh, preceded by the conditions' commands: the function `fact_NAME` prints the fact NAME. */
+export const PROBE_SCRIPT = [
+  ...[...commandsOf(MACHINE_CONDITIONS)].map(([name, command]) => `fact_${name}() {\n  ${command}\n}\n`),
+  probeScript,
+].join('');
+
+export const probeCommand = (questions: readonly ProbeQuestion[]): string =>
+  ['sh', '-c', shellQuote(PROBE_SCRIPT), 'sh', ...questions.flatMap(words).map(shellQuote)].join(' ');
+
+/**
+ * Reads the answer of probe.sh.
+ * @param questions the same as in the command and in the same order, because the answers carry no names
+ * @throws DeployError E_PROBE if the answer is incomplete
+ */
+export function parseProbe(questions: readonly ProbeQuestion[], stdout: string): ProbeAnswer {
+  const lines = stdout.split('\n').flatMap(line => {
+    const match = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line);
+    return match === null
+      ? []
+      : [{ name: match[1] ?? '', word: match[2] ?? '', text: Buffer.from(match[2] ?? '', 'base64').toString('utf8') }];
+  });
+  const begin = lines.findIndex(line => line.name === 'begin' && line.text === 'starrocks-ha\n');
+  const answers = lines.slice(begin + 1);
+  if (begin < 0 || answers.at(-1)?.name !== 'end' || answers.length !== questions.length + 1) {
+    throw new DeployError({
+      code: 'E_PROBE',
+      step: 'diagnose',
+      message: 'The answer of the machine is incomplete.',
+      hint: 'Run it again. If it fails again, check whether the login shell of the SSH user exits early.',
+    });
+  }
+  const containers: Record<string, ContainerState> = {};
+  const logs: { name: string; text: string }[] = [];
+  const reach: Record<string, ConnectResult> = {};
+  const machine: Record<string, string> = {};
+  for (const [at, question] of questions.entries()) {
+    const text = answers[at]?.text ?? '';
+    if (question.kind === 'container') Object.assign(containers, containerState(question.service, text));
+    else if (question.kind === 'log') logs.push({ name: `${question.service}/container.log`, text });
+    else if (question.kind === 'file') logs.push({ name: question.name, text });
+    else if (question.kind === 'tcp' || question.kind === 'registry') {
+      const to = question.kind === 'tcp' ? hostPort(question.address, question.port) : question.image;
+      reach[to] = CONNECT_RESULTS.find(one => one === answers[at]?.word) ?? 'unknown';
+    } else Object.assign(machine, facts(text));
+  }
+  return { containers, logs: logs.filter(log => log.text.trim() !== ''), reach, machine };
+}
+
+function containerState(service: string, text: string): Record<string, ContainerState> {
+  const match = /^(\S+) (-?\d+) (true|false) (\d+) ?(.*)/s.exec(text.trim());
+  if (match === null) return {};
+  const [, status = '', exit = '', oom = '', restarts = '', error = ''] = match;
+  const state = { status, exit_code: Number(exit), oom_killed: oom === 'true', restarts: Number(restarts), error };
+  return { [service]: state };
+}
+
+const facts = (text: string): Record<string, string> =>
+  Object.fromEntries(
+    text.split('\n').flatMap(line => {
+      const match = /^(\w+) (.*)$/.exec(line);
+      return match === null ? [] : [[match[1] ?? '', (match[2] ?? '').trim()] as const];
+    }),
+  );

@@ -1,0 +1,63 @@
+import { isNameAddress } from '#compiler/contract/address.ts';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { PortListener } from '../../planner/world/world.ts';
+import { groupLines } from './command-output.ts';
+
+export function parseListeners(
+  host: CompiledHost,
+  text: string,
+  holders: string,
+  pids: ReadonlyMap<string, string>,
+): PortListener[] {
+  const holderOf = new Map(
+    groupLines(holders, 4).map(([inode = '', ancestors = '', cgroup = '', name = '']) => {
+      return [
+        inode,
+        { owner: `${name || '?'} (${ancestors.split(' ')[0]})`, service: serviceOfProcess(ancestors, cgroup, pids) },
+      ];
+    }),
+  );
+  return text.split('\n').flatMap(line => {
+    const [address = '', port, inode = ''] = line.split(' ');
+    if (
+      port === undefined ||
+      !listenerBlocksAddress(address, isNameAddress(host.address) ? host.ssh.host : host.address)
+    )
+      return [];
+    return [{ port: Number(port), ...(holderOf.get(inode) ?? { owner: '?', service: null }) }];
+  });
+}
+
+export const foreignProcesses = (chains: string, pids: ReadonlyMap<string, string>): string[] =>
+  groupLines(chains, 3).flatMap(([ancestors = '', cgroup = '', name = '']) => {
+    // The list of containers already reports every process in a container.
+    if (serviceOfProcess(ancestors, cgroup, pids) !== null || containerIdsInCgroups(cgroup).length > 0 || name === '')
+      return [];
+    return [`the process ${name} (${ancestors.split(' ')[0]})`];
+  });
+
+/** Finds the service that a process belongs to, from its ancestors and cgroups (`chain` in observe.sh). */
+function serviceOfProcess(ancestors: string, cgroup: string, pids: ReadonlyMap<string, string>): string | null {
+  for (const pid of ancestors.split(' ')) {
+    const service = pids.get(pid);
+    if (service !== undefined) return service;
+  }
+  for (const id of containerIdsInCgroups(cgroup)) {
+    const service = pids.get(id);
+    if (service !== undefined) return service;
+  }
+  return null;
+}
+
+/** Sandbox hosts on 127.0.0.x use the same ports of one machine, so a loopback host counts only its own address. */
+export function listenerBlocksAddress(hexadecimal: string, address: string): boolean {
+  if (!address.startsWith('127.') || /^0+$/.test(hexadecimal)) return true;
+  const own = address.split('.').map(part => Number(part).toString(16).padStart(2, '0').toUpperCase());
+  return hexadecimal.endsWith(own.reverse().join(''));
+}
+
+/**
+ * Returns the container ids in the cgroup paths of a process. Docker, podman and containerd all put the 64 hex digits
+ * into the path; the rest of the path depends on settings such as Docker's `cgroup-parent`.
+ */
+export const containerIdsInCgroups = (cgroups: string): readonly string[] => cgroups.match(/[0-9a-f]{64}/g) ?? [];

@@ -1,0 +1,257 @@
+import { basename } from 'node:path';
+import { pack } from 'tar-stream';
+import {
+  BE_AWAITED_SECONDS,
+  type ClusterJson,
+  type CompiledHost,
+  type ServiceName,
+  TOOL_DATA_FOLDERS,
+} from '#compiler/contract/cluster-json.ts';
+import type { DataMove } from '../../planner/world/data-moves.ts';
+import type { MachineOperation } from '../../planner/world/machine-operations.ts';
+import { stopsService } from '../../planner/world/operation.ts';
+import { nodeServicesOf } from '../../planner/world/placement.ts';
+import { type DeployMarker, type LockOwner, UPGRADE_SWITCHES } from '../../planner/world/world.ts';
+import type { SessionRequest } from './frames.ts';
+import moveDataScript from './move-data.sh';
+import notesScript from './notes.sh';
+import { stateFolder } from './observation.ts';
+import rebootScript from './reboot.sh';
+
+/** Operations that a session carries out, for which the machine's lock is needed. */
+export type SessionOperation = Exclude<MachineOperation, { readonly kind: 'tryVolume' }>;
+
+/** The data that requests need besides the operation itself. */
+export interface DeployContext {
+  readonly cluster: ClusterJson;
+  /** The host's compiled files by path. */
+  readonly files: ReadonlyMap<string, Buffer>;
+  readonly owner: Omit<LockOwner, 'since'>;
+  readonly repository: string;
+  /** Secret values, by the name of their environment variable. */
+  readonly service_secrets?: Readonly<Record<string, string>>;
+}
+
+/** The timeout for the user's command before a reboot, such as an upgrade of all packages. */
+export const USER_COMMAND_SECONDS = 1800;
+/** StarRocks itself ends an FE 60 s after the beginning of its graceful exit (max_graceful_exit_time_second). */
+const GRACEFUL_EXIT_SECONDS = 90;
+
+/**
+ * A request to copy data returns after this many seconds, and the next one continues. This frees the machine soon if
+ * the run dies.
+ */
+const SLICE_SECONDS = '20';
+
+/** Whether the operation belongs to a move of data folders. A copy takes many requests. */
+export const movesData = ({ kind }: SessionOperation): boolean =>
+  kind === 'copyData' || kind === 'moveData' || kind === 'leaveData';
+
+/**
+ * How long a BE may be down: it needs time to start, and must be back before StarRocks copies its tablets elsewhere.
+ */
+const downSeconds = ({ be_awaited_seconds: awaited = BE_AWAITED_SECONDS }: ClusterJson): number =>
+  Math.round(awaited * 0.7);
+
+const pairsOf = (folders: readonly DataMove[]): string[] => folders.flatMap(({ from, to }) => [from, to]);
+
+/** How long the FE may take to end by itself before it is stopped; 0 if it is stopped at once. */
+export const gracefulExitSeconds = (operation: SessionOperation): number =>
+  stopsService(operation) && operation.graceful ? GRACEFUL_EXIT_SECONDS : 0;
+
+type Words<Kind> = (
+  operation: Extract<SessionOperation, { readonly kind: Kind }>,
+  host: CompiledHost,
+  deployed: DeployContext,
+) => readonly string[];
+
+/** The arguments of `do_KIND` in files.sh and containers.sh. */
+const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
+  stage: (_, { digest, files }) => [digest, files.map(file => `${file.sha256}  ${file.path}\n`).join('')],
+  pull: ({ image }, _, { cluster }) => [image, String(cluster.timeouts.pull)],
+  activate: (operation, host, deployed) => [
+    operation.service,
+    operation.expects ?? '',
+    operation.digest,
+    host.digest,
+    marker(deployed),
+    dataMounts(host, operation.service).join('\n'),
+    String(gracefulExitSeconds(operation)),
+    nodeServicesOf(host).find(({ name }) => name === operation.service)?.memory_nodes ?? '',
+    ...pathsOf(host, operation.service),
+  ],
+  refresh: ({ only }, host, deployed) => [
+    host.digest,
+    marker(deployed),
+    ...(only ?? host.files.map(file => file.path)),
+  ],
+  writeState: ({ peers }, host) => [copiesOf(host).join('\n'), ...peers],
+  writeSwitches: ({ switches, unhealthy, reads_newer }) => [
+    ...(switches === null ? [] : UPGRADE_SWITCHES.map(key => `${key} ${switches[key]}`)),
+    ...(unhealthy === null ? [] : [`unhealthy ${unhealthy}`]),
+    ...(reads_newer ? ['reads_newer true'] : []),
+  ],
+  writeDrain: ({ service, tablets }, host) => [
+    stateFolder(host, service),
+    ...(tablets === null ? [] : [String(tablets)]),
+  ],
+  writeBlacklisted: ({ service, frontends }, host) => [stateFolder(host, service), ...frontends],
+  copyMetadata: (operation, host) => [
+    feFolder(host, 'meta'),
+    operation.release,
+    operation.expects,
+    String(gracefulExitSeconds(operation)),
+  ],
+  asideMetadata: ({ reason }, host) => [
+    feFolder(host, 'meta'),
+    feFolder(host, 'state-copy'),
+    reason.replace(/[^A-Za-z0-9]+/g, '-').slice(0, 60),
+  ],
+  adopt: ({ service, container, digest }, host, deployed) => [
+    service,
+    container,
+    digest,
+    host.digest,
+    marker(deployed),
+    ...pathsOf(host, service),
+  ],
+  announce: ({ service, expects, started_at, settings }) => [service, expects, started_at, settings.join()],
+  settle: ({ service, expects, started_at, digest, path }, host, deployed) => [
+    service,
+    expects,
+    started_at,
+    digest,
+    host.digest,
+    marker(deployed),
+    path,
+  ],
+  decline: ({ service, expects, digest }) => [service, expects, digest],
+  limitMemory: ({ service, expects, digest, bytes }, _, deployed) => [
+    service,
+    expects,
+    digest,
+    String(bytes),
+    marker(deployed),
+  ],
+  restart: operation => [operation.service, operation.expects, String(gracefulExitSeconds(operation))],
+  stop: operation => [operation.service, operation.expects, String(gracefulExitSeconds(operation))],
+  removeContainer: ({ service, expects }) => [service, expects],
+  retire: ({ service, folders }, host, deployed) => [
+    marker(deployed),
+    stateFolder(host, service),
+    copyOf(host, service),
+    ...folders,
+  ],
+  forgetDisks: ({ service, folders }, host) => {
+    const lost = foldersOf(host, service).filter(({ use, host: path }) => use === 'storage' && folders.includes(path));
+    const names = lost.flatMap(folder => [basename(folder.container), folder.host]);
+    return [service, stateFolder(host, service), copyOf(host, service), ...names];
+  },
+  copyData: ({ service, tablets, folders }) => [service, SLICE_SECONDS, String(tablets), ...pairsOf(folders)],
+  moveData: (operation, _, { cluster }) => [
+    operation.service,
+    SLICE_SECONDS,
+    operation.expects ?? '',
+    String(gracefulExitSeconds(operation)),
+    String(downSeconds(cluster)),
+    ...pairsOf(operation.folders),
+  ],
+  leaveData: ({ service, copies }) => [service, ...copies.map(({ path }) => path)],
+  planReboot: () => [],
+  awaitInhibitors: () => [],
+  runCommand: ({ command }) => [String(USER_COMMAND_SECONDS), command],
+  reboot: ({ services }) => services,
+  endReboot: () => [],
+};
+
+/** Scripts that a session does not start with; they are sent along with the operation that needs them. */
+const ON_DEMAND_SCRIPTS = [moveDataScript, notesScript, rebootScript];
+
+/** Translates an operation into what session.sh reads. */
+export async function sessionRequestFor(
+  operation: SessionOperation,
+  host: CompiledHost,
+  deployed: DeployContext,
+): Promise<SessionRequest> {
+  const { kind } = operation;
+  const request = { op: kind, words: (words[kind] as Words<unknown>)(operation, host, deployed) };
+  const script = ON_DEMAND_SCRIPTS.find(text => text.includes(`\ndo_${kind}() {`));
+  if (script !== undefined) return { ...request, payload: Buffer.from(script) };
+  if (kind === 'stage') return { ...request, payload: await archive(host, deployed.files) };
+  if (kind === 'pull') return { ...request, payload: dockerLoginConfig(operation.image, deployed) };
+  if (kind !== 'activate' && kind !== 'restart') return request;
+  return { ...request, payload: secretsOf(operation.service, host, deployed) };
+}
+
+/** Returns lines NAME=value with the secrets of a service, which travel as input and never as arguments. */
+function secretsOf(name: ServiceName, host: CompiledHost, { service_secrets = {} }: DeployContext): Buffer {
+  const { secrets = {} } = nodeServicesOf(host).find(service => service.name === name) ?? {};
+  const lines = Object.entries(secrets).map(([variable, from]) => `${variable}=${service_secrets[from] ?? ''}\n`);
+  return Buffer.from(lines.join(''));
+}
+
+/** Returns a Docker config.json with the login for the image's registry; empty if the run has no such login. */
+export function dockerLoginConfig(
+  image: string,
+  { cluster: { registry_login: login }, service_secrets = {} }: DeployContext,
+): Buffer {
+  const [first = '', ...more] = image.split('/');
+  // Docker treats the first part as a registry if it looks like a host name.
+  const registry = more.length > 0 && /[.:]|^localhost$/.test(first) ? first : 'docker.io';
+  if (login === undefined || login.registry !== registry) return Buffer.alloc(0);
+  const auth = Buffer.from(`${login.user}:${service_secrets[login.password_env] ?? ''}`).toString('base64');
+  const name = registry === 'docker.io' ? 'https://index.docker.io/v1/' : registry;
+  return Buffer.from(JSON.stringify({ auths: { [name]: { auth } } }));
+}
+
+/** The files that move into place with the service. */
+const pathsOf = ({ files }: CompiledHost, service: ServiceName): string[] =>
+  files.filter(file => file.service === null || file.service === service).map(file => file.path);
+
+const foldersOf = (host: CompiledHost, name: ServiceName) =>
+  nodeServicesOf(host).find(service => service.name === name)?.folders ?? [];
+
+export const feFolder = ({ fe }: CompiledHost, use: 'meta' | 'state-copy'): string =>
+  fe?.folders.find(folder => folder.use === use)?.host ?? '';
+
+/** Returns `<folder in the container> <folder on the machine>` for each folder with the service's persistent data. */
+function dataMounts(host: CompiledHost, name: ServiceName): string[] {
+  const data = foldersOf(host, name).filter(({ use }) => use === 'meta' || use === 'storage');
+  const tool = host.tools?.find(one => one.name === name);
+  return [
+    ...data.map(folder => `${folder.container} ${folder.host}`),
+    ...(tool === undefined ? [] : [`${TOOL_DATA_FOLDERS[tool.kind]} ${tool.data}`]),
+  ];
+}
+
+/** Returns the folders for the second copy of the FE list. Without an FE, they are next to the data of the BEs. */
+const copiesOf = ({ fe, be }: CompiledHost): string[] =>
+  (fe === null ? be : [fe]).flatMap(({ folders }) =>
+    folders.filter(folder => folder.use === 'state-copy').map(folder => folder.host),
+  );
+
+const copyOf = (host: CompiledHost, service: ServiceName): string =>
+  foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ?? stateFolder(host, service);
+
+function marker({ cluster, owner, repository }: DeployContext): string {
+  const { commit, run } = owner;
+  return JSON.stringify({
+    cluster: cluster.cluster,
+    repository,
+    commit,
+    run,
+    time: new Date().toISOString(),
+  } satisfies DeployMarker);
+}
+
+/** Packs the host's files as a tar; the same files always give the same bytes. */
+async function archive(host: CompiledHost, files: ReadonlyMap<string, Buffer>): Promise<Buffer> {
+  const tar = pack();
+  for (const { path, mode } of host.files) {
+    tar.entry({ name: path, mode: Number.parseInt(mode, 8), mtime: new Date(0) }, files.get(path) ?? Buffer.alloc(0));
+  }
+  tar.finalize();
+  const chunks: Buffer[] = [];
+  for await (const chunk of tar) chunks.push(chunk as Buffer);
+  return Buffer.concat(chunks);
+}

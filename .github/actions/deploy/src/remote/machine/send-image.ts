@@ -1,0 +1,213 @@
+import { spawn } from 'node:child_process';
+import { pipeline } from 'node:stream/promises';
+import { createGzip } from 'node:zlib';
+import { DeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import { shellQuote } from '../../base/shell-text.ts';
+import type { SshConnection } from '../ssh/connection.ts';
+
+interface Target {
+  readonly connection: SshConnection;
+  readonly sudo: boolean;
+  readonly limitSeconds: number;
+}
+
+const LAYERS = '{{json .RootFS.Layers}}';
+const PLATFORM = '{{.Server.Os}}/{{.Server.Arch}}';
+/** Each transfer reads gigabytes from the runner's disk. */
+const AT_ONCE = 4;
+
+/** Sends images of this runner to machines that reach no registry. */
+export class ImageSender {
+  readonly #here = new LocalImages();
+  readonly #atOnce = new Semaphore(AT_ONCE);
+
+  /**
+   * Does nothing if the machine has the image already.
+   * @throws DeployError E_IMAGE_SENT, or the error of the connection
+   */
+  async send(image: string, target: Target): Promise<void> {
+    const platform = await askDocker(target, ['version', '--format', PLATFORM]);
+    await this.#here.use(image, /^\w+\/\w+$/.test(platform) ? platform : null, async here => {
+      if ((await remoteLayers(image, target)) === here.layers) return;
+      await this.#atOnce.run(() => load(here, target));
+      if ((await remoteLayers(image, target)) === here.layers) return;
+      throw notSentError(
+        image,
+        target.connection.address,
+        'other layers arrived',
+        'Deploy again. If it fails again, update Docker on the machine that runs this deploy to 28 or later.',
+      );
+    });
+  }
+}
+
+const dockerCommand = ({ sudo }: Target, words: readonly string[]): string =>
+  [...(sudo ? ['sudo', '-n'] : []), 'docker', ...words.map(shellQuote)].join(' ');
+
+/** Returns what the machine's docker prints, or '' if it fails. */
+async function askDocker(target: Target, words: readonly string[]): Promise<string> {
+  const limits = { timeoutMs: 60_000, maxBytes: 1024 * 1024 };
+  const { code, stdout } = await target.connection.exec(dockerCommand(target, words), limits);
+  return code === 0 ? stdout.trim() : '';
+}
+
+/** '' if the machine does not have the image. */
+const remoteLayers = (image: string, target: Target): Promise<string> =>
+  askDocker(target, ['image', 'inspect', '--format', LAYERS, image]);
+
+async function load({ image, save }: LocalImage, target: Target): Promise<void> {
+  const { connection, limitSeconds } = target;
+  const { stream, stderr } = await connection.open(dockerCommand(target, ['load', '--quiet']));
+  let said = '';
+  stderr.on('data', (chunk: Buffer) => {
+    said = `${said}${chunk}`.slice(-2000);
+  });
+  // The channel stays open until its output is read.
+  stream.resume();
+  const code = new Promise<number | null>(resolve => {
+    stream.on('exit', resolve);
+    stream.on('close', () => resolve(null));
+  });
+  const saving = spawn('docker', save, { stdio: ['ignore', 'pipe', 'ignore'] });
+  const limit = AbortSignal.timeout(limitSeconds * 1000);
+  try {
+    await pipeline(saving.stdout, createGzip({ level: 1 }), stream, { signal: limit });
+    const ended = await code;
+    if (ended !== 0) throw new Error(said.trim().split('\n').at(-1) || `docker load ended with ${ended}`);
+  } catch (error) {
+    const late = limit.aborted ? `it took longer than ${limitSeconds} s` : (error as Error).message;
+    throw notSentError(
+      image,
+      connection.address,
+      late,
+      limit.aborted ? '`timeouts.pull` sets the limit.' : 'Check the disk and Docker there, then deploy again.',
+    );
+  } finally {
+    saving.kill();
+    stream.destroy();
+  }
+}
+
+const notSentError = (image: string, host: string, why: string, hint: string): DeployError =>
+  new DeployError({
+    code: 'E_IMAGE_SENT',
+    host,
+    message: `The image ${image} cannot be sent to ${host}: ${why.replace(/\.$/, '')}.`,
+    hint,
+  });
+
+/** An image of the machine that runs the deploy, for one platform. */
+interface LocalImage {
+  readonly image: string;
+  /** The image's layer digests, as JSON. */
+  readonly layers: string;
+  /** The docker arguments that write the image to standard output. */
+  readonly save: readonly string[];
+}
+
+/** The concurrent users of an image, who all need the same platform. */
+interface Turn {
+  readonly platform: string | null;
+  readonly ready: Promise<LocalImage>;
+  readonly over: Promise<void>;
+  readonly end: () => void;
+  users: number;
+}
+
+/**
+ * The images on the machine that runs the deploy. The cluster's machines may have different processors, and Docker may
+ * keep only one platform under an image name, so one platform is used at a time.
+ */
+class LocalImages {
+  readonly #turns = new Map<string, Turn>();
+
+  /**
+   * Pulls the image if it is missing, and keeps it for this platform until `work` has ended.
+   * @param platform such as `linux/amd64`; null for that of this machine
+   * @throws DeployError E_IMAGE_SENT
+   */
+  async use<T>(image: string, platform: string | null, work: (here: LocalImage) => Promise<T>): Promise<T> {
+    let turn = this.#turns.get(image);
+    while (turn !== undefined && turn.platform !== platform) {
+      await turn.over;
+      turn = this.#turns.get(image);
+    }
+    if (turn === undefined) {
+      const { promise: over, resolve: end } = withResolvers();
+      turn = { platform, ready: findOrPull(image, platform), over, end, users: 0 };
+      this.#turns.set(image, turn);
+    }
+    turn.users += 1;
+    try {
+      return await work(await turn.ready);
+    } finally {
+      turn.users -= 1;
+      if (turn.users === 0) {
+        this.#turns.delete(image);
+        turn.end();
+      }
+    }
+  }
+}
+
+/** Promise.withResolvers needs Node 22. */
+function withResolvers(): { readonly promise: Promise<void>; readonly resolve: () => void } {
+  let resolve: () => void = () => undefined;
+  const promise = new Promise<void>(done => {
+    resolve = done;
+  });
+  return { promise, resolve };
+}
+
+async function docker(...args: string[]): Promise<{ readonly ok: boolean; readonly said: string }> {
+  const { exitCode, stdout, stderr } = await runProgram('docker', args).catch((error: Error) => ({
+    exitCode: 127,
+    stdout: '',
+    stderr: error.message,
+  }));
+  const ok = exitCode === 0;
+  return { ok, said: ok ? stdout.trim() : (stderr.trim().split('\n').at(-1) ?? '') };
+}
+
+async function findOrPull(image: string, platform: string | null): Promise<LocalImage> {
+  const before = await inspectLocalImage(image, platform);
+  if ('layers' in before) return before;
+  const choice = platform === null ? [] : ['--platform', platform];
+  const pulled = await docker('pull', '--quiet', ...choice, image);
+  const after = pulled.ok ? await inspectLocalImage(image, platform) : before;
+  if ('layers' in after) return after;
+  const wanted = platform === null ? '' : ` for ${platform}`;
+  const has = after.has === null ? 'does not have it' : `has it for ${after.has} only`;
+  throw new DeployError({
+    code: 'E_IMAGE_SENT',
+    message: `The image ${image} cannot be sent${wanted}: the machine that runs this deploy ${has}${pulled.ok ? '' : `, and cannot pull it: ${pulled.said.replace(/\.$/, '')}`}.`,
+    hint: pulled.ok
+      ? `If the image exists${wanted}, update Docker there to 28.1 or later. Otherwise write another one into \`images\`.`
+      : `Start Docker there, and pull or load the image${wanted}.`,
+  });
+}
+
+/** Prints the platform, then the layers. */
+const FORMAT = '{{.Os}}/{{.Architecture}} {{json .RootFS.Layers}}';
+
+/**
+ * Looks for the image for this platform.
+ * @returns the image; or in `has` the platform that Docker has instead, null if it has none
+ */
+async function inspectLocalImage(
+  image: string,
+  platform: string | null,
+): Promise<LocalImage | { readonly has: string | null }> {
+  const { ok, said } = await docker('image', 'inspect', '--format', FORMAT, image);
+  if (!ok) return { has: null };
+  const [has = '', layers = ''] = said.split(' ');
+  if (platform === null) return { image, layers, save: ['save', image] };
+  // Without `--platform`, a Docker that keeps several platforms shows this machine's and saves all of them.
+  const chosen = await docker('image', 'inspect', '--platform', platform, '--format', FORMAT, image);
+  if (chosen.ok && chosen.said.startsWith(`${platform} `)) {
+    return { image, layers: chosen.said.split(' ')[1] ?? '', save: ['save', '--platform', platform, image] };
+  }
+  return has === platform ? { image, layers, save: ['save', image] } : { has };
+}

@@ -1,0 +1,183 @@
+import { randomBytes } from 'node:crypto';
+import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { redactText } from '../../base/safe-text/redact.ts';
+import { minifyScript, shellQuote } from '../../base/shell-text.ts';
+import { operationText } from '../../planner/world/operation.ts';
+import type { LockOwner, ObservedMachine } from '../../planner/world/world.ts';
+import type { SshConnection } from '../ssh/connection.ts';
+import type { SshCounters } from '../ssh/counters.ts';
+import containersScript from './containers.sh';
+import definitionsScript from './definitions.sh';
+import filesScript from './files.sh';
+import { FrameChannel, type SessionRequest, type SessionResponse } from './frames.ts';
+import moveDataScript from './move-data.sh';
+import notesScript from './notes.sh';
+import { type CachedMachineFacts, observeArguments, parseObservation } from './observation.ts';
+import observeScript from './observe.sh';
+import { operationError, userCommandError } from './operation-errors.ts';
+import rebootScript from './reboot.sh';
+import {
+  type DeployContext,
+  gracefulExitSeconds,
+  movesData,
+  type SessionOperation,
+  sessionRequestFor,
+  USER_COMMAND_SECONDS,
+} from './requests.ts';
+import sessionScript from './session.sh';
+
+export interface MachineSessionContext extends DeployContext {
+  /** Values to redact from all output of the machine. */
+  readonly secrets: readonly string[];
+  readonly counters: SshCounters;
+  /** The first observation of this machine in this run. */
+  readonly before: CachedMachineFacts;
+  /** The shell on the machine ends after this many seconds without a request or ping. */
+  readonly silenceSeconds?: number;
+}
+
+/** A shell that stays open on one machine and runs operations there: see session.sh. */
+export interface MachineSession {
+  /** Takes the machine's lock and observes the machine under it, or returns the owner of the lock. */
+  lock(): Promise<
+    | { readonly locked: true; readonly machine: ObservedMachine }
+    | { readonly locked: false; readonly owner: LockOwner | null }
+  >;
+  observe(): Promise<ObservedMachine>;
+  /** @param told receives the progress of a long operation, such as `41 % of 120 GB` */
+  run(operation: SessionOperation, told?: (progress: string) => void): Promise<void>;
+  /** Runs the operation and observes the machine without another round trip; null if the observation did not arrive. */
+  runAndObserve(operation: SessionOperation, told?: (progress: string) => void): Promise<ObservedMachine | null>;
+  logs(service: ServiceName, lines: number): Promise<string>;
+  /** Keeps the text in the machine's history, which holds the newest fifty, and ends the session. */
+  record(text: string): Promise<void>;
+  /** Writes the times of the last backups for the Prometheus on this machine. */
+  writeBackups(text: string): Promise<void>;
+  /** Ends the session and releases the lock. */
+  close(): Promise<void>;
+}
+
+const PARTS = [filesScript, definitionsScript, containersScript, sessionScript];
+/** The functions of all operations, including those sent on demand, followed by the loop that calls them. */
+export const FULL_SESSION_SOURCE = `${moveDataScript}${notesScript}${rebootScript}${PARTS.join('')}`;
+/** unlock.sh recognises a session by the first line. */
+export const SESSION_SCRIPT = `# session.sh NONCE\n${minifyScript(PARTS.join(''))}`;
+
+const SILENCE_SECONDS = 60;
+/** Longer than any graceful stop: Compose waits for the container's grace period, and docker has its own limits. */
+const OPERATION_SECONDS = 900;
+
+/**
+ * Starts the shell on the machine, without taking the lock.
+ * @throws DeployError with the address, from here and from every method: E_CONNECTION_LOST, E_SSH_TIMEOUT, or the cause
+ * of a failed operation (operation-errors.ts)
+ */
+export async function openMachineSession(
+  connection: SshConnection,
+  host: CompiledHost,
+  context: MachineSessionContext,
+): Promise<MachineSession> {
+  const nonce = randomBytes(12).toString('hex');
+  const words = [
+    nonce,
+    host.deploy_dir,
+    String(context.silenceSeconds ?? SILENCE_SECONDS),
+    minifyScript(observeScript),
+    ...observeArguments(host, context.before),
+  ];
+  const command = [
+    ...(host.ssh.sudo ? ['sudo', '-n'] : []),
+    'sh',
+    '-c',
+    shellQuote(SESSION_SCRIPT),
+    'sh',
+    ...words.map(shellQuote),
+  ].join(' ');
+  const { stream, stderr } = await connection.open(command);
+  const frames = new FrameChannel(stream, stderr, nonce, host.address);
+  const { query, pull } = context.cluster.timeouts;
+  const ready = await frames.answer('the session was started', query);
+  if (ready.code !== 0) throw operationError(host, 'starting the session', ready.output.toString());
+  const ask = async (request: SessionRequest, what: string, seconds: number): Promise<SessionResponse> => {
+    context.counters.exchanges += 1;
+    context.counters.operations[request.op] = (context.counters.operations[request.op] ?? 0) + 1;
+    return frames.ask(request, what, seconds);
+  };
+  const say = (output: Buffer): string => redactText(output.toString(), context.secrets);
+  const parse = (stdout: Buffer, asked: number, code = 0): ObservedMachine =>
+    parseObservation(host, context.cluster, { stdout, stderr: '', code }, asked, context.before);
+  const observe = async (): Promise<ObservedMachine> => {
+    const asked = Date.now();
+    const { code, output } = await ask({ op: 'observe', words: [] }, 'it was being checked', query);
+    return parse(output, asked, code);
+  };
+  const begin = async (
+    request: SessionRequest,
+    operation: SessionOperation,
+    told: (progress: string) => void = () => undefined,
+  ): Promise<void> => {
+    const title = operationText(operation);
+    const limit = operation.kind === 'pull' ? pull + 60 : OPERATION_SECONDS + gracefulExitSeconds(operation);
+    const more = operation.kind === 'runCommand' || movesData(operation) ? USER_COMMAND_SECONDS : 0;
+    const { code, output } = await ask(request, `it was busy with ${title}`, limit + more);
+    const [, percent, size] = /^more (\d+) (\d+)$/m.exec(movesData(operation) ? output.toString() : '') ?? [];
+    if (code === 0 && percent !== undefined) {
+      told(`${percent} % of ${size} GB`);
+      return begin(request, operation, told);
+    }
+    if (code === 0) return;
+    throw operation.kind === 'runCommand'
+      ? userCommandError(host, code, say(output))
+      : operationError(host, title, say(output));
+  };
+  return {
+    lock: async () => {
+      const asked = new Date();
+      const owner: LockOwner = { ...context.owner, since: asked.toISOString() };
+      const { code, output } = await ask({ op: 'lock', words: [JSON.stringify(owner)] }, 'the lock was taken', query);
+      if (code === 0) return { locked: true, machine: parse(output, asked.getTime()) };
+      if (code === 75) return { locked: false, owner: ownerOf(output.toString()) };
+      throw operationError(host, 'lock', say(output));
+    },
+    observe,
+    run: async (operation, told) => {
+      await begin(await sessionRequestFor(operation, host, context), operation, told);
+    },
+    runAndObserve: async (operation, told) => {
+      const done = begin(await sessionRequestFor(operation, host, context), operation, told);
+      // A copy takes many requests, and the observation would run between two of them.
+      if (movesData(operation)) await done;
+      const seen = observe().catch(() => null);
+      await done;
+      return seen;
+    },
+    logs: async (service, lines) => {
+      const { output } = await ask({ op: 'logs', words: [service, String(lines)] }, 'logs were read', query);
+      return say(output);
+    },
+    record: async text => {
+      const payload = Buffer.from(text);
+      const kept = ask({ op: 'record', words: [nonce], payload }, 'the record was kept', query);
+      frames.release();
+      const { code, output } = await kept;
+      if (code !== 0) throw operationError(host, 'record', say(output));
+    },
+    writeBackups: async text => {
+      const { code, output } = await ask(
+        { op: 'writeBackups', words: [text.trimEnd()] },
+        'the backups were told',
+        query,
+      );
+      if (code !== 0) throw operationError(host, 'writeBackups', say(output));
+    },
+    close: () => frames.close(),
+  };
+}
+
+function ownerOf(text: string): LockOwner | null {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,178 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { type Known, known, type ObservedMachine } from '../../planner/world/world.ts';
+import type { Connections } from './connections.ts';
+import type { SessionOperation } from './requests.ts';
+import { ImageSender } from './send-image.ts';
+import { type MachineSession, type MachineSessionContext, openMachineSession } from './session.ts';
+
+/** An FE prints 100 lines of its log4j configuration at each start, and the errors may be some starts ago. */
+const LOG_LINES = 1000;
+
+/** Large servers check their memory for minutes before they boot. */
+const REBOOT_MS = 1_200_000;
+const REBOOT_POLL_MS = 2000;
+
+/** Other machines of the same wave may take minutes, and an older observation would be out of date by then. */
+const FRESH_MS = 1000;
+
+/** The state of a machine right after the operation that was started last on it. */
+interface AfterOperation {
+  readonly operation: SessionOperation;
+  /** null if the operation still runs, or if the machine was not observed after it. */
+  readonly machine: ObservedMachine | null;
+  readonly at: number;
+}
+
+type Context = Omit<MachineSessionContext, 'files' | 'before'> & {
+  readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
+  /** Ends the wait for a machine that reboots. */
+  readonly signal: AbortSignal;
+};
+
+/** The sessions on the machines that a run changes. Each holds the lock of its machine. */
+export class MachineSessions {
+  readonly #connections: Connections;
+  readonly #context: Context;
+  readonly #open = new Map<string, { readonly host: CompiledHost; readonly session: MachineSession }>();
+  readonly #after = new Map<string, AfterOperation>();
+  readonly #images = new ImageSender();
+
+  constructor(connections: Connections, context: Context) {
+    this.#connections = connections;
+    this.#context = context;
+  }
+
+  get addresses(): ReadonlySet<string> {
+    return new Set(this.#open.keys());
+  }
+
+  /** Opens a session on a machine that was reached, or returns the one that is open. */
+  async open(host: CompiledHost): Promise<MachineSession> {
+    const there = this.#open.get(host.address);
+    if (there !== undefined) return there.session;
+    const connection = this.#connections.reached(host.address);
+    const files = this.#context.files.get(host.address) ?? new Map();
+    const context = { ...this.#context, files, before: this.#connections.cachedFacts(host.address) };
+    const session = await this.#connections.atOnce.run(() => openMachineSession(connection, host, context));
+    this.#open.set(host.address, { host, session });
+    return session;
+  }
+
+  /** Releases the lock of a machine and ends its session. */
+  async release(address: string): Promise<void> {
+    const there = this.#open.get(address);
+    this.#open.delete(address);
+    await there?.session.close();
+  }
+
+  /** Observes a machine again; null if it has no session. */
+  async observe(address: string): Promise<Known<ObservedMachine> | null> {
+    const there = this.#open.get(address);
+    if (there === undefined) return null;
+    const after = this.#after.get(address);
+    this.#after.delete(address);
+    if (after?.machine != null && performance.now() - after.at < FRESH_MS) return known(after.machine);
+    try {
+      return known(await there.session.observe());
+    } catch (error) {
+      return this.#connections.failed(address, error);
+    }
+  }
+
+  /**
+   * Runs one operation. If `then` is `observe`, also observes the machine in the same round trip.
+   * @throws DeployError
+   */
+  async run(operation: SessionOperation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
+    const { host: address } = operation;
+    const there = this.#open.get(address);
+    if (there === undefined) throw notLocked(address);
+    const { host, session } = there;
+    if (operation.kind === 'pull' && this.#context.cluster.images_over_ssh)
+      await this.#sendImage(operation.image, host);
+    if (operation.kind === 'reboot') return this.#reboot(operation, host, session);
+    this.#after.set(address, { operation, machine: null, at: 0 });
+    const running = async () =>
+      then === 'observe' ? session.runAndObserve(operation, told) : session.run(operation, told);
+    const machine = (await (operation.kind === 'stage' ? this.#connections.atOnce.run(running) : running())) ?? null;
+    // If another operation has begun meanwhile, this observation is out of date.
+    if (this.#after.get(address)?.operation === operation)
+      this.#after.set(address, { operation, machine, at: performance.now() });
+  }
+
+  /** Sends the image over SSH, so that the pull that follows finds it on the machine. */
+  async #sendImage(image: string, host: CompiledHost): Promise<void> {
+    const connection = this.#connections.reached(host.address);
+    const limitSeconds = this.#context.cluster.timeouts.pull;
+    await this.#images.send(image, { connection, sudo: host.ssh.sudo, limitSeconds });
+  }
+
+  /** Reboots the machine, waits until it and its Docker are back, and takes its lock again. */
+  async #reboot(operation: SessionOperation, host: CompiledHost, session: MachineSession): Promise<void> {
+    const { address } = host;
+    try {
+      await session.run(operation);
+    } catch (error) {
+      const isLost = error instanceof DeployError && error.problem.code === 'E_CONNECTION_LOST';
+      if (!isLost) throw error;
+    }
+    await this.release(address);
+    const end = performance.now() + REBOOT_MS;
+    for (;;) {
+      // The old connection has ended with the machine.
+      this.#connections.disconnect(address);
+      const seen = await this.#connections.observe(host);
+      if (seen.known && seen.value.reboot !== 'due' && seen.value.docker.known) break;
+      if (performance.now() > end || this.#context.signal.aborted) throw notBack(address, seen);
+      await sleep(REBOOT_POLL_MS);
+    }
+    this.#connections.unreached.delete(address);
+    const { locked } = await (await this.open(host)).lock();
+    if (!locked) throw lockTaken(address);
+  }
+
+  /** Returns the last log lines of a container; '' if there are none. */
+  async logs(address: string, service: ServiceName): Promise<string> {
+    return (await this.#open.get(address)?.session.logs(service, LOG_LINES)) ?? '';
+  }
+
+  /** Writes a run's record on these machines, if they have sessions. @returns addresses where that failed */
+  async record(addresses: ReadonlySet<string>, text: string): Promise<string[]> {
+    const written = [...this.#open].map(async ([address, { session }]) => {
+      if (!addresses.has(address)) return [];
+      return (await nullOnDeployError(session.record(text).then(() => true))) === null ? [address] : [];
+    });
+    return (await Promise.all(written)).flat();
+  }
+
+  /** Releases all locks. */
+  async close(): Promise<void> {
+    await Promise.allSettled([...this.#open.keys()].map(address => this.release(address)));
+  }
+}
+
+const notLocked = (address: string): DeployError =>
+  new DeployError({
+    code: 'E_NOT_LOCKED',
+    host: address,
+    message: `This run does not hold the lock of ${address}.`,
+    hint: 'Deploy again.',
+  });
+
+const notBack = (address: string, seen: Known<ObservedMachine>): DeployError =>
+  new DeployError({
+    code: 'E_NOT_BACK',
+    host: address,
+    message: `${address} has not come back from its reboot: ${seen.known ? 'it has not rebooted yet, or Docker has not started' : seen.reason}.`,
+    hint: 'Look at its console. When it is up, run this again: it goes on with the machines that are left.',
+  });
+
+const lockTaken = (address: string): DeployError =>
+  new DeployError({
+    code: 'E_LOCKED',
+    host: address,
+    message: `Another run locked ${address} while it rebooted.`,
+    hint: 'Wait until that run ends, and run this again: it goes on with the machines that are left.',
+  });

@@ -1,0 +1,138 @@
+import { basename } from 'node:path';
+import type { BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import {
+  type BeData,
+  type DataCopy,
+  type Disk,
+  type FeData,
+  type LostFolder,
+  type ObservedMachine,
+  UPGRADE_SWITCHES,
+  type UpgradeSwitches,
+} from '../../planner/world/world.ts';
+import { groupLines } from './command-output.ts';
+
+export function parseFeData(text: string): FeData {
+  const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
+  const meta = value('meta');
+  return {
+    meta: meta === 'whole' || meta === 'partial' ? meta : 'empty',
+    image: value('image') === null ? null : Number(value('image')),
+    cluster_id: /^version clusterId=([0-9-]*)/m.exec(text)?.[1] ?? null,
+    ...(/^version runMode=shared_data$/m.test(text) && {
+      shared_data: true,
+      storage_image: value('storage-image') === null ? null : Number(value('storage-image')),
+    }),
+    ...roleOf(text),
+    state: {
+      member: value('member'),
+      joining: value('joining') !== null,
+      founding: value('founding') !== null,
+      refused: value('refused') !== null,
+      peers: [...new Set([...text.matchAll(/^peer ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []))].sort(),
+      switches: switchesOf(text),
+      ...unhealthyOf(text),
+      ...(/^switch reads_newer true$/m.test(text) && { reads_newer: true }),
+    },
+  };
+}
+
+function roleOf(text: string): Pick<FeData, 'name' | 'role'> {
+  // Java writes `\:` for each colon of an IPv6 address.
+  const value = (key: string): string | undefined =>
+    new RegExp(`^role ${key}=([\\w.:\\\\-]+)`, 'm').exec(text)?.[1]?.replaceAll('\\', '');
+  const [name, role] = [value('name'), value('role')];
+  return {
+    ...(name !== undefined && { name }),
+    ...((role === 'FOLLOWER' || role === 'OBSERVER') && { role }),
+  };
+}
+
+/** Returns null unless the file has every switch. */
+function switchesOf(text: string): UpgradeSwitches | null {
+  const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(([, key, value]) => [key, value] as const);
+  // Older files lack this switch.
+  const written = new Map([['metadata_ignore_unknown_operation_type', 'false'], ...lines]);
+  const found = UPGRADE_SWITCHES.map(key => [key, written.get(key)] as const);
+  return found.every(([, value]) => value !== undefined) ? (Object.fromEntries(found) as UpgradeSwitches) : null;
+}
+
+function unhealthyOf(text: string): { unhealthy?: number } {
+  const [, count] = /^switch unhealthy (\d+)$/m.exec(text) ?? [];
+  return count === undefined ? {} : { unhealthy: Number(count) };
+}
+
+export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeData] {
+  const name = (/^name (.+)$/m.exec(text)?.[1] ?? 'starrocks-be') as ServiceName;
+  const ids = [...text.matchAll(/^folder (.+)$/gm)].flatMap(match => match[1] ?? []);
+  const carried = ids.filter(id => id !== '-');
+  const storage = carried.length === 0 ? 'empty' : carried.length === ids.length ? 'whole' : 'partial';
+  const lost = lostFolders(
+    text,
+    ids,
+    host.be.find(be => be.name === name),
+  );
+  const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
+  const drain = { tablets: Number(tablets), seconds: Math.max(0, Number(now) - Number(since)) };
+  const blacklisted_on = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
+  return [
+    name,
+    {
+      storage,
+      cluster_id: carried[0] ?? null,
+      member: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
+      ...(lost.length === 0 ? {} : { lost }),
+      ...(tablets === undefined ? {} : { drain }),
+      ...(blacklisted_on === undefined ? {} : { blacklisted_on }),
+    },
+  ];
+}
+
+/** @param ids the cluster id in each storage folder, in the service's order; `-` for a folder without one */
+function lostFolders(text: string, ids: readonly string[], be: BeService | undefined): LostFolder[] {
+  const lines = (word: string) => [...text.matchAll(new RegExp(`^${word} (/.+)$`, 'gm'))].map(([, path = '']) => path);
+  const carried = new Set(lines('carried').map(path => basename(path)));
+  const unmounted = lines('unmounted');
+  return (be?.folders.filter(folder => folder.use === 'storage') ?? [])
+    .filter((folder, at) => ids[at] === '-' && carried.has(basename(folder.container)))
+    .map(({ host: path }) => ({ path, unmounted: unmounted.includes(path) }));
+}
+
+/** A copy that is at most an hour behind catches up quickly. */
+const NEAR_SECONDS = 3600;
+
+/**
+ * @param text for each copy, a line `copy <folder>` followed by that folder's progress file (move-data.sh)
+ * @param clock the machine's time, in seconds
+ */
+export function parseDataCopies(text: string, clock: number): Pick<ObservedMachine, 'copies'> {
+  const copies = text.split(/^copy /m).flatMap((part): DataCopy[] => {
+    const path = part.split('\n', 1)[0] ?? '';
+    const word = (name: string): string | undefined => new RegExp(`^${name} (.+)$`, 'm').exec(part)?.[1];
+    const [from, aside, tablets] = [word('from'), word('aside'), word('tablets')];
+    if (from === undefined || aside === undefined) return [];
+    const isNear = clock - Number(word('near') ?? 0) < NEAR_SECONDS;
+    const state = word('whole') !== undefined ? 'whole' : isNear ? 'near' : 'begun';
+    return [{ path, from, aside, state, ...(tablets !== undefined && { tablets: Number(tablets) }) }];
+  });
+  return copies.length === 0 ? {} : { copies };
+}
+
+/** @param table output of `df -Pk`: a header, then a line for each folder */
+export function parseDisks(folders: string, table: string): Disk[] {
+  const rows = table.split('\n').slice(1);
+  return groupLines(folders, 2).map(([path = '', access], index) => {
+    // Match from the right: the name of a network share may contain blanks.
+    const [, total = '0', free = '0', mount] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(rows[index] ?? '') ?? [];
+    return {
+      path,
+      free: Number(free) * 1024,
+      total: Number(total) * 1024,
+      access: accessOf(access),
+      ...(mount !== undefined && { mount }),
+    };
+  });
+}
+
+const accessOf = (said: string | undefined): Disk['access'] =>
+  said === 'writable' || said === 'read-only' ? said : 'forbidden';

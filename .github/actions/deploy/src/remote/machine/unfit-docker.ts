@@ -1,0 +1,85 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { allServicesOf } from '../../planner/world/placement.ts';
+
+/** Why a Docker that answers cannot run the cluster, and what to do about it. */
+interface Unfit {
+  readonly reason: string;
+  readonly fix: string;
+}
+
+export interface DockerFacts {
+  /** DockerRootDir, Name, OperatingSystem and SecurityOptions of `docker info`, a line each. */
+  readonly info: string;
+  /** The machine's own name. */
+  readonly hostname: string;
+  /** The daemon that the docker command talks to, such as `unix:///var/run/docker.sock`. */
+  readonly endpoint: string;
+  /** Whether a StarRocks container has already started there. If so, the kind of Docker is not checked. */
+  readonly proven: boolean;
+}
+
+const INSTALL = 'Install Docker Engine there: https://docs.docker.com/engine/install/';
+
+/** The only folders that Docker from a snap can see. */
+const SEEN_BY_SNAP = /^\/(home|media|mnt|run\/media|var\/snap\/docker)\//;
+
+/** Each kind is recognised by its data folder or by its options in `docker info`. */
+const KINDS: readonly { readonly sign: RegExp; readonly unfit: (host: CompiledHost) => Unfit | null }[] = [
+  {
+    sign: /\/var\/snap\//,
+    unfit: host => {
+      const hidden = foldersOf(host).find(folder => !SEEN_BY_SNAP.test(folder));
+      if (hidden === undefined) return null;
+      return {
+        reason: `it is Docker from Ubuntu's snap, which cannot see ${hidden}`,
+        fix: `${INSTALL} (docker-ce), in place of the snap. Or put deploy_dir and all data folders below /home.`,
+      };
+    },
+  },
+  {
+    sign: /name=rootless|\/\.local\/share\/docker/,
+    unfit: () => ({
+      reason: 'it is rootless Docker, whose containers cannot use the network of the machine',
+      fix: `${INSTALL}. Then log in as root, or write \`ssh: { sudo: true }\`.`,
+    }),
+  },
+  {
+    sign: /name=userns|\/\d{4,}\.\d{4,}\b/,
+    unfit: () => ({
+      reason:
+        'it has `userns-remap`, with which containers can neither use the network of the machine nor write its folders',
+      fix: 'Take `userns-remap` out of /etc/docker/daemon.json there, and restart Docker.',
+    }),
+  },
+  {
+    sign: /\/containers\/storage/,
+    unfit: () => ({ reason: 'podman answers in its place', fix: INSTALL }),
+  },
+  {
+    sign: /Docker Desktop/,
+    unfit: () => ({
+      reason: 'it is Docker Desktop, whose containers run in a virtual machine',
+      fix: `${INSTALL}. Then run \`docker context use default\`.`,
+    }),
+  },
+];
+
+/** Returns why this Docker cannot run the machine's services; null if no reason is known. */
+export function whyDockerIsUnfit(host: CompiledHost, { info, hostname, endpoint, proven }: DockerFacts): Unfit | null {
+  const kind = proven ? undefined : KINDS.find(({ sign }) => sign.test(info));
+  if (kind !== undefined) return kind.unfit(host);
+  const [, name = ''] = /^name (.+)$/m.exec(info) ?? [];
+  // With a local socket, a different name proves nothing: a daemon may have its own hostname.
+  if (/^(unix:|$)/.test(endpoint) || name === '' || hostname === '' || name === hostname) return null;
+  return {
+    reason: `the command docker reaches the Docker of another machine, ${name}`,
+    fix: 'Take DOCKER_HOST out of the environment there (/etc/environment), or run `docker context use default`.',
+  };
+}
+
+const foldersOf = (host: CompiledHost): string[] => [
+  host.deploy_dir,
+  ...allServicesOf(host).flatMap(service =>
+    'data' in service ? [service.data] : service.folders.map(folder => folder.host),
+  ),
+];

@@ -1,0 +1,96 @@
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { join, relative } from 'node:path';
+import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
+import { otherClusters } from '#compiler/command/find-clusters.ts';
+import { compile } from '#compiler/compile.ts';
+import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
+import {
+  compareWithCompiled,
+  type FileDifference,
+  type FoundFile,
+  filesOfLastCompile,
+} from '#compiler/stale/difference.ts';
+import { gitPatch } from '#compiler/stale/render.ts';
+import { DeployError } from '../../base/error.ts';
+
+/** The difference between `generated/` and what the cluster file compiles to. */
+export interface GeneratedCheck {
+  readonly diagnostics: readonly Diagnostic[];
+  /** Paths that differ; [] also if the cluster file does not compile. */
+  readonly differences: readonly FileDifference[];
+  /** A patch that brings generated/ up to date, for `git apply` at the repository's root; '' if nothing differs. */
+  readonly patch: string;
+}
+
+/** Compiles the cluster file and compares the result with generated/. @throws DeployError E_NO_CLUSTER_FILE */
+export async function checkGenerated(clusterFile: string, generated: string): Promise<GeneratedCheck> {
+  const text = await readFile(clusterFile).catch((error: NodeJS.ErrnoException) => {
+    throw new DeployError({
+      code: 'E_NO_CLUSTER_FILE',
+      message: `${clusterFile} cannot be read: ${error.code ?? error.message}.`,
+      hint: 'Check out the whole repository: this run compiles the cluster file and compares the result with generated/.',
+    });
+  });
+  const found = await readGeneratedTree(generated);
+  const previous = found.get('cluster.json')?.text ?? null;
+  const digests = found.get(DIGESTS_FILE)?.text ?? null;
+  const others = otherClusters(clusterFile);
+  const { files, diagnostics } = compile({
+    file: clusterFile,
+    text,
+    previous,
+    digests,
+    others,
+    conf: () => readCompiledConf(generated),
+  });
+  if (files === null) return { diagnostics, differences: [], patch: '' };
+  const all = compareWithCompiled(files, found, filesOfLastCompile(previous));
+  return { diagnostics, differences: all, patch: gitPatch(generated, all, files, found) };
+}
+
+/**
+ * Checks that `generated/` is what the cluster file compiles to, so that the reviewed files are the ones that run.
+ * @throws DeployError E_NO_CLUSTER_FILE, E_INVALID_CLUSTER, E_STALE_GENERATED
+ */
+export async function assertGeneratedIsFresh(clusterFile: string, generated: string): Promise<void> {
+  const { diagnostics, differences } = await checkGenerated(clusterFile, generated);
+  const errors = diagnostics.filter(diagnostic => diagnostic.severity === 'error');
+  const [first] = errors;
+  if (first !== undefined) {
+    throw new DeployError({
+      code: 'E_INVALID_CLUSTER',
+      message: `${first.file}:${first.line}:${first.column}: ${first.message}${errors.length > 1 ? ` (and ${errors.length - 1} more)` : ''}`,
+      hint: 'Run `npm run compile`: it shows every problem with its line.',
+    });
+  }
+  // No deploy uses files that the compiler did not write, so they do no harm.
+  const stale = differences.filter(({ kind }) => kind !== 'foreign').map(({ path }) => path);
+  if (stale.length === 0) return;
+  throw new DeployError({
+    code: 'E_STALE_GENERATED',
+    message: `${generated} is not up to date with ${clusterFile}: ${abbreviateList(stale, 5)} differ.`,
+    hint: 'Run `npm run compile`, review the changes, and commit them. Never edit files there by hand.',
+  });
+}
+
+/** Reads all files under a folder, by relative path. Returns an empty map if the folder does not exist. */
+export async function readGeneratedTree(folder: string): Promise<Map<string, FoundFile>> {
+  const entries = await readdir(folder, { withFileTypes: true, recursive: true }).catch(
+    (error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return [];
+      throw error;
+    },
+  );
+  const found = new Map<string, FoundFile>();
+  for (const entry of entries) {
+    const path = join(entry.parentPath, entry.name);
+    if (entry.isDirectory()) continue;
+    // The compiler writes no links or pipes, so they count as wrong files and are not read.
+    const runs = entry.isFile() && ((await stat(path)).mode & 0o100) !== 0;
+    const text = entry.isFile() ? await readFile(path, 'utf8') : null;
+    found.set(relative(folder, path), { text, mode: runs ? '0755' : '0644' });
+  }
+  return found;
+}

@@ -1,0 +1,138 @@
+import { createReadStream } from 'node:fs';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { extract } from 'tar-stream';
+import { declaredClusterName, isClusterFile } from '#compiler/command/find-clusters.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
+import { DeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
+import { reviewChange } from '../../planner/review/review.ts';
+import { describeHostKeyChanges } from '../../planner/review/setting-changes.ts';
+import { keyFingerprint } from '../ssh/known-hosts.ts';
+import { readGeneratedTree } from './check-generated.ts';
+import { RECOMPILE_HINT } from './desired-state.ts';
+
+/** The paths to compare: a compiled folder, and the file of trusted host keys, relative to the clone. */
+interface ComparedPaths {
+  readonly generated: string;
+  readonly knownHosts: string;
+}
+
+/**
+ * Plans the change from generated/ at the commit `base` to generated/ on disk.
+ * @throws DeployError E_BASE, E_GENERATED_BROKEN
+ */
+export async function reviewAgainstCommit(base: string, input: ComparedPaths) {
+  const headFiles = fileTexts(await readGeneratedTree(input.generated));
+  const head = clusterJsonIn(headFiles, input.generated);
+  const baseFiles = await readBaseTree(base, input.generated, head.cluster);
+  const before = baseFiles.has('cluster.json') ? clusterJsonIn(baseFiles, `${input.generated} of ${base}`) : null;
+  const keys = {
+    before: await readFileAtCommit(process.cwd(), base, input.knownHosts),
+    after: await readFile(input.knownHosts, 'utf8').catch(() => ''),
+  };
+  const found = reviewChange(
+    { base: before, head, baseFiles, headFiles },
+    describeHostKeyChanges(keys.before, keys.after, base64 => keyFingerprint(Buffer.from(base64, 'base64'))),
+  );
+  return { found, head, before, keys };
+}
+
+/** Reads the compiled folder of the base commit, even if the cluster's files have moved in the repository since. */
+async function readBaseTree(base: string, generated: string, cluster: string): Promise<Map<string, string>> {
+  const clone = process.cwd();
+  const there = await readTreeAtCommit(clone, base, generated);
+  if (there.size > 0) return there;
+  const moved = (await clustersOfCommit(clone, base)).find(({ name }) => name === cluster);
+  return moved === undefined ? there : readTreeAtCommit(clone, base, moved.generated);
+}
+
+export const fileTexts = (tree: Awaited<ReturnType<typeof readGeneratedTree>>): Map<string, string> =>
+  new Map([...tree].flatMap(([path, { text }]) => (text === null ? [] : [[path, text] as const])));
+
+export function clusterJsonIn(files: ReadonlyMap<string, string>, where: string): ClusterJson {
+  const text = files.get('cluster.json');
+  const { cluster, problems } =
+    text === undefined ? { cluster: null, problems: ['it is missing.'] } : readClusterJson(text);
+  if (cluster !== null) return cluster;
+  throw new DeployError({
+    code: 'E_GENERATED_BROKEN',
+    message: `cluster.json of ${where} cannot be used: ${problems.join(' ')}`,
+    hint: RECOMPILE_HINT,
+  });
+}
+
+const COMMIT = /^[0-9a-f]{40}$/;
+
+/**
+ * Reads the compiled folder of a commit, by path under it; empty if that commit has none.
+ * @param generated relative to the clone
+ * @throws DeployError E_BASE
+ */
+export async function readTreeAtCommit(clone: string, commit: string, generated: string): Promise<Map<string, string>> {
+  if (!COMMIT.test(commit)) throw baseCommitError(commit, 'is not a commit id');
+  const git = (...args: string[]) => runProgram('git', args, { cwd: clone });
+  if ((await git('cat-file', '-e', `${commit}^{commit}`)).exitCode !== 0)
+    throw baseCommitError(commit, 'is not in this clone');
+  if ((await git('cat-file', '-e', `${commit}:${generated}`)).exitCode !== 0) return new Map();
+  const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-base-'));
+  try {
+    const file = join(folder, 'base.tar');
+    const { exitCode, stderr } = await git('archive', '--format=tar', '-o', file, `${commit}:${generated}`);
+    if (exitCode !== 0) throw baseCommitError(commit, `cannot be read: ${stderr.trim()}`);
+    const files = new Map<string, string>();
+    for await (const entry of createReadStream(file).pipe(extract())) {
+      const content = await text(entry);
+      if (entry.header.type === 'file') files.set(entry.header.name, content);
+    }
+    return files;
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** Reads one file of a commit; '' if the commit does not have it. @param path relative to the clone */
+async function readFileAtCommit(clone: string, commit: string, path: string): Promise<string> {
+  const { exitCode, stdout } = await runProgram('git', ['show', `${commit}:./${path}`], { cwd: clone });
+  return exitCode === 0 ? stdout : '';
+}
+
+/**
+ * If HEAD is a merge of `head` into another commit, like GitHub's trial merge of a pull request, returns that other
+ * commit; otherwise null.
+ */
+export async function trialMergeBase(clone: string, head: string): Promise<string | null> {
+  const { exitCode, stdout } = await runProgram('git', ['rev-list', '--parents', '-n', '1', 'HEAD'], { cwd: clone });
+  const [, first, second, ...more] = exitCode === 0 ? stdout.trim().split(' ') : [];
+  return first !== undefined && second === head && more.length === 0 ? first : null;
+}
+
+const baseCommitError = (commit: string, why: string): DeployError =>
+  new DeployError({
+    code: 'E_BASE',
+    message: `The base commit ${JSON.stringify(commit)} ${why}.`,
+    hint: 'Check out the whole history (fetch-depth: 0) and give the full id of the base commit.',
+  });
+
+interface ClusterOfCommit {
+  readonly name: string;
+  /** The cluster file and the compiled folder, relative to the clone. */
+  readonly file: string;
+  readonly generated: string;
+}
+
+/** Finds the compiled clusters of a commit: the one at the top, and those in `clusters/`. */
+export async function clustersOfCommit(clone: string, commit: string): Promise<ClusterOfCommit[]> {
+  const args = ['ls-tree', '-r', '--name-only', '-z', commit, '--', 'cluster.yaml', 'cluster.yml', 'clusters/'];
+  const { stdout } = await runProgram('git', args, { cwd: clone });
+  const files = stdout.split('\0').filter(isClusterFile);
+  const found = files.map(async (file): Promise<ClusterOfCommit[]> => {
+    const generated = join(dirname(file), 'generated');
+    const name = declaredClusterName(await readFileAtCommit(clone, commit, `${generated}/cluster.json`));
+    return name === null ? [] : [{ name, file, generated }];
+  });
+  return (await Promise.all(found)).flat();
+}

@@ -1,0 +1,75 @@
+import { createHash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hostFolder } from '#compiler/contract/address.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
+import { DIGESTS_FILE, type KnownDigests, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
+import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
+
+/** The content of `generated/`: cluster.json, and the bytes of every host's files. */
+export interface DesiredState {
+  readonly cluster: ClusterJson;
+  /** Address → path → bytes. */
+  readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
+  /** The digests that earlier releases gave to containers; absent if unknown. */
+  readonly digests?: KnownDigests;
+}
+
+export const RECOMPILE_HINT = 'Run `npm run compile` and commit generated/. Never edit files there by hand.';
+
+/**
+ * Reads the folder and checks each file against its checksum in cluster.json.
+ * @throws DeployError with all problems at once: E_NO_GENERATED, E_GENERATED_BROKEN, E_STALE_GENERATED
+ */
+export async function readDesiredState(folder: string): Promise<DesiredState> {
+  const text = await readFile(join(folder, 'cluster.json'), 'utf8').catch((error: NodeJS.ErrnoException) => {
+    throw new DeployError({
+      code: 'E_NO_GENERATED',
+      message: `${join(folder, 'cluster.json')} cannot be read: ${error.code ?? error.message}.`,
+      hint: RECOMPILE_HINT,
+    });
+  });
+  const cluster = parsed(text, folder);
+  const hosts = await Promise.all(
+    cluster.hosts.map(async host => ({ address: host.address, ...(await readHost(folder, host)) })),
+  );
+  const [first, ...more] = hosts.flatMap(host => host.problems);
+  if (first !== undefined) {
+    const others = more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(one => one.message).join(' ')})`;
+    throw new DeployError({ ...first, message: `${first.message}${others}` });
+  }
+  // Without this file, some live changes become restarts.
+  const digests = parseDigestsFile(await readFile(join(folder, DIGESTS_FILE), 'utf8').catch(() => ''));
+  return { cluster, files: new Map(hosts.map(host => [host.address, host.files])), digests };
+}
+
+function parsed(text: string, folder: string): ClusterJson {
+  const { cluster, problems } = readClusterJson(text);
+  if (cluster !== null) return cluster;
+  throw new DeployError({
+    code: 'E_GENERATED_BROKEN',
+    message: `${join(folder, 'cluster.json')} cannot be used: ${problems.join(' ')}`,
+    hint: RECOMPILE_HINT,
+  });
+}
+
+async function readHost(
+  folder: string,
+  host: CompiledHost,
+): Promise<{ readonly files: ReadonlyMap<string, Buffer>; readonly problems: readonly Problem[] }> {
+  const problems: Problem[] = [];
+  const files = new Map<string, Buffer>();
+  for (const file of host.files) {
+    const path = join(folder, hostFolder(host.address), file.path);
+    const bytes = await readFile(path).catch(() => null);
+    const found = bytes === null ? null : createHash('sha256').update(bytes).digest('hex');
+    if (bytes !== null && found === file.sha256) {
+      files.set(file.path, bytes);
+      continue;
+    }
+    const message = `${path} is ${bytes === null ? 'missing' : 'not what the compiler wrote'}.`;
+    problems.push(makeProblem({ code: 'E_STALE_GENERATED', message, hint: RECOMPILE_HINT }));
+  }
+  return { files, problems };
+}

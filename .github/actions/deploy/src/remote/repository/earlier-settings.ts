@@ -1,0 +1,101 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { parseJson } from '#compiler/contract/read-cluster-json.ts';
+import { jsonField } from '#compiler/contract/unchecked-json.ts';
+import { compareReleases, releaseWithoutBuild } from '#compiler/releases/compare.ts';
+import type { IrreversibleSetting } from '#compiler/releases/release-table.ts';
+import { settingsBlockingDowngrade } from '#compiler/releases/upgrade-path.ts';
+import type { World } from '../../planner/world/world.ts';
+import { clusterJsonAt, commitsChanging } from './git-history.ts';
+
+/**
+ * Finds the location labels that BEs still have although they were removed from cluster.yaml. Ignores labels that were
+ * set by hand with SQL.
+ * @param generated the compiled folder, inside a clone
+ * @returns labels by address
+ */
+export async function findRemovedLocations(
+  generated: string,
+  desired: ClusterJson,
+  { cluster }: World,
+): Promise<Readonly<Record<string, string>>> {
+  const rows = cluster.known ? cluster.value.backends : [];
+  const unnamed = new Set(desired.hosts.flatMap(host => (host.location === null ? [host.address] : [])));
+  const labels = new Map(
+    rows.flatMap(row => (row.location && unnamed.has(row.host) ? [[row.host, row.location]] : [])),
+  );
+  const found = await Promise.all(
+    [...labels].map(async ([address, label]) =>
+      (await wasLabelDeclared(generated, address, label)) ? [[address, label]] : [],
+    ),
+  );
+  return Object.fromEntries(found.flat());
+}
+
+/** Whether cluster.yaml once gave this label to this machine. */
+async function wasLabelDeclared(generated: string, address: string, label: string): Promise<boolean> {
+  for (const commit of await commitsChanging(generated, 'cluster.json', `-S${JSON.stringify(label)}`)) {
+    for (const state of [`${commit}^`, commit]) {
+      const json = await clusterJsonAt(generated, state);
+      if (json !== null && locationIn(json, address) === label) return true;
+    }
+  }
+  return false;
+}
+
+/** Reads only this field, which has the same form in the cluster.json of every release. */
+function locationIn(clusterJson: string, address: string): unknown {
+  const json = parseJson(clusterJson);
+  const hosts = typeof json === 'object' && json !== null && 'hosts' in json ? json.hosts : [];
+  return Array.isArray(hosts) ? hosts.find(host => host?.address === address)?.location : undefined;
+}
+
+/** Matches the lines of variables in cluster.json. Few other lines have a string value at this depth. */
+const VARIABLE_LINE_FILTER = '-G^    "[a-z0-9_]+": "';
+
+/**
+ * Finds the global variables that were removed from cluster.yaml, with the values that they had there.
+ * @param generated the compiled folder, inside a clone
+ */
+export async function findRemovedVariables(
+  generated: string,
+  desired: ClusterJson,
+): Promise<Pick<World, 'old_variables'>> {
+  const commits = await commitsChanging(generated, 'cluster.json', VARIABLE_LINE_FILTER);
+  const texts = await Promise.all(commits.map(commit => clusterJsonAt(generated, commit)));
+  const found = new Map<string, string[]>();
+  for (const text of texts) {
+    for (const [name, value] of Object.entries(jsonField(parseJson(text ?? ''), 'variables') ?? {})) {
+      if (desired.variables?.[name] === undefined) found.set(name, [...(found.get(name) ?? []), String(value)]);
+    }
+  }
+  return found.size === 0 ? {} : { old_variables: Object.fromEntries(found) };
+}
+
+/**
+ * Before a downgrade, finds the settings with which BEs have written data that the declared release cannot read. A
+ * setting counts if it is on now or was ever in cluster.yaml, because the data stays.
+ * @param generated the compiled folder, inside a clone
+ * @param running returns the names and values of these settings on the running BEs
+ * @returns the names of the settings; empty unless this is a downgrade
+ */
+export async function findDowngradeBlockers(
+  generated: string,
+  { version }: ClusterJson,
+  { cluster }: World,
+  running: (names: readonly string[]) => Promise<readonly (readonly [name: string, value: string])[]>,
+): Promise<readonly string[]> {
+  const releases = cluster.known
+    ? cluster.value.backends.flatMap(row => row.version ?? []).map(releaseWithoutBuild)
+    : [];
+  const newest = releases.toSorted(compareReleases).at(-1);
+  const closing = newest === undefined ? [] : settingsBlockingDowngrade(newest, version);
+  if (closing.length === 0) return [];
+  const now = await running(closing.map(({ name }) => name));
+  const isOn = (one: IrreversibleSetting): boolean =>
+    now.some(([name, value]) => name === one.name && (value === one.value || (value === '1' && one.value === 'true')));
+  const found = await Promise.all(closing.map(async one => isOn(one) || (await wasWritten(generated, one))));
+  return closing.filter((_, at) => found[at]).map(({ name }) => name);
+}
+
+const wasWritten = async (generated: string, { name, value }: IrreversibleSetting): Promise<boolean> =>
+  (await commitsChanging(generated, 'hosts', `-S${name} = ${value}`, 1)).length > 0;

@@ -1,0 +1,38 @@
+import { basename, dirname, resolve } from 'node:path';
+import { runProgram } from '../../base/run-program.ts';
+
+/** Runs git in the parent folder of `generated`, and returns its output; null if it fails. */
+export async function gitOutput(generated: string, ...args: string[]): Promise<string | null> {
+  const answer = await runProgram('git', args, { cwd: dirname(resolve(generated)) }).catch(() => null);
+  return answer?.exitCode === 0 ? answer.stdout : null;
+}
+
+/** Returns the path of a file in the compiled folder, relative to the folder in which `gitOutput` runs. */
+export const gitPathInGenerated = (generated: string, path: string): string =>
+  `${basename(resolve(generated))}/${path}`;
+
+/** The maximum number of commits that one search reads. */
+export const MAX_HISTORY_COMMITS = 20;
+
+/** Returns the commits that have changed this path in the compiled folder, newest first. @param how a filter of `git log` */
+export async function commitsChanging(
+  generated: string,
+  path: string,
+  how: string,
+  most = MAX_HISTORY_COMMITS,
+): Promise<string[]> {
+  const log = await gitOutput(
+    generated,
+    'log',
+    '--format=%H',
+    how,
+    `--max-count=${most}`,
+    '--',
+    gitPathInGenerated(generated, path),
+  );
+  return log?.split('\n').filter(line => line !== '') ?? [];
+}
+
+/** Returns the text of cluster.json as of a commit; null if that commit has none. */
+export const clusterJsonAt = (generated: string, commit: string): Promise<string | null> =>
+  gitOutput(generated, 'show', `${commit}:./${gitPathInGenerated(generated, 'cluster.json')}`);

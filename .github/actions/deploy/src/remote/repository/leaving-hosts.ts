@@ -1,0 +1,102 @@
+import { compareAddresses, hostFolder } from '#compiler/contract/address.ts';
+import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { readClusterJson, readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
+import { hasNoNodes, isTool, nodeServicesOf } from '../../planner/world/placement.ts';
+import type { World } from '../../planner/world/world.ts';
+import { clusterJsonAt, commitsChanging } from './git-history.ts';
+
+/**
+ * Finds the hosts and services that were removed from cluster.yaml, with their last definition in git. Returns only
+ * services that StarRocks' rows or the machine still show, and omits those that git does not have. A monitoring-only
+ * machine has no rows, so it is taken from the last deployed commit.
+ * @param generated the compiled folder, inside a clone
+ */
+export async function findLeavingHosts(generated: string, desired: ClusterJson, world: World): Promise<CompiledHost[]> {
+  const missing = undeclared(desired, world);
+  const [hosts, watchers] = await Promise.all([
+    Promise.all([...missing].map(([address, wanted]) => leavingHostAt(generated, desired, address, wanted))),
+    removedMonitoringHosts(generated, desired, world),
+  ]);
+  const others = watchers.filter(({ address }) => !missing.has(address));
+  return [...hosts.flatMap(host => host ?? []), ...others].sort((a, b) => compareAddresses(a.address, b.address));
+}
+
+/** Returns true if the cluster or the machine still knows this service of the earlier host. */
+type IsStillKnown = (host: CompiledHost, name: ServiceName) => boolean;
+
+function undeclared(desired: ClusterJson, world: World): Map<string, IsStillKnown[]> {
+  const found = new Map<string, IsStillKnown[]>();
+  const add = (address: string, wanted: IsStillKnown) => found.set(address, [...(found.get(address) ?? []), wanted]);
+  const declared = new Map(desired.hosts.map(host => [host.address, host]));
+  if (world.cluster.known) {
+    const { frontends, backends } = world.cluster.value;
+    for (const row of frontends) {
+      if ((declared.get(row.host)?.fe ?? null) !== null) continue;
+      add(row.host, ({ fe }, name) => name === fe?.name && fe.ports.edit_log_port === row.edit_log_port);
+    }
+    for (const { host, heartbeat_port: port } of backends) {
+      if (declared.get(host)?.be.some(be => be.ports.heartbeat_service_port === port)) continue;
+      add(host, ({ be }, name) => be.some(one => one.name === name && one.ports.heartbeat_service_port === port));
+    }
+  }
+  for (const host of desired.hosts) {
+    const { address } = host;
+    const answer = world.hosts[address];
+    for (const { service } of answer?.known === true ? answer.value.containers : []) {
+      // `removeTools` needs no definition of what it removes.
+      if (isTool(service)) continue;
+      if (nodeServicesOf(host).every(one => one.name !== service)) add(address, (_, name) => name === service);
+    }
+  }
+  return found;
+}
+
+async function removedMonitoringHosts(
+  generated: string,
+  desired: ClusterJson,
+  { hosts }: World,
+): Promise<CompiledHost[]> {
+  const markers = Object.values(hosts).flatMap(machine => (machine.known ? (machine.value.marker ?? []) : []));
+  const [last] = markers
+    .filter(({ cluster, commit }) => cluster === desired.cluster && /^[0-9a-f]{40}$/.test(commit))
+    .toSorted((a, b) => b.time.localeCompare(a.time));
+  const text = last === undefined ? null : await clusterJsonAt(generated, last.commit);
+  const before = text === null ? [] : (readClusterJson(text).cluster?.hosts ?? []);
+  return before.filter(
+    host =>
+      host.tools !== undefined && hasNoNodes(host) && desired.hosts.every(({ address }) => address !== host.address),
+  );
+}
+
+async function leavingHostAt(
+  generated: string,
+  desired: ClusterJson,
+  address: string,
+  wanted: readonly IsStillKnown[],
+): Promise<CompiledHost | null> {
+  const now = desired.hosts.find(host => host.address === address);
+  const gone = (name: ServiceName): boolean => now === undefined || nodeServicesOf(now).every(one => one.name !== name);
+  const services: { fe: CompiledHost['fe']; be: readonly CompiledHost['be'][number][] } = { fe: null, be: [] };
+  let last: CompiledHost | null = null;
+  for await (const before of earlierVersionsOfHost(generated, address)) {
+    const kept = (name: ServiceName): boolean => gone(name) && wanted.some(is => is(before, name));
+    last ??= before;
+    if (before.fe !== null && kept(before.fe.name)) services.fe ??= before.fe;
+    const known = new Set(services.be.map(one => one.name));
+    services.be = [...services.be, ...before.be.filter(one => kept(one.name) && !known.has(one.name))];
+    if (services.be.length + Number(services.fe !== null) >= wanted.length) break;
+  }
+  // For a machine that stays, the current cluster.yaml says how to reach it and where its files are.
+  const host = now ?? last;
+  return host === null || (services.fe === null && services.be.length === 0) ? null : { ...host, ...services };
+}
+
+/** Yields the host's definition at HEAD, then before each commit that removed one of its services, newest first. */
+async function* earlierVersionsOfHost(generated: string, address: string): AsyncGenerator<CompiledHost> {
+  const removals = await commitsChanging(generated, `${hostFolder(address)}/starrocks-*.env`, '--diff-filter=D');
+  for (const commit of ['HEAD', ...removals.map(removal => `${removal}^`)]) {
+    const text = await clusterJsonAt(generated, commit);
+    const host = text === null ? null : readCompiledHost(text, address);
+    if (host !== null) yield host;
+  }
+}

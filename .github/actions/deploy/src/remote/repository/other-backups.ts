@@ -1,0 +1,61 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../../base/error.ts';
+import type { Env } from '../github/client.ts';
+import { secretValue } from './secrets.ts';
+
+/** The location and the keys of another cluster's backups. */
+export interface OtherClusterBackups {
+  /** `backup.location` and `cluster` of its cluster.yaml. */
+  readonly location: string;
+  readonly cluster: string;
+  /** The name of the backup; '' for the newest. */
+  readonly name: string;
+  readonly properties: Readonly<Record<string, string>>;
+  /** Values by property. */
+  readonly secrets: Readonly<Record<string, string>>;
+}
+
+/** Matches the properties that locate a bucket, as opposed to those for logging in. */
+const LOCATION_PROPERTY = /^aws\.s3\.(endpoint|region|enable_ssl|enable_path_style_access)$/;
+
+/**
+ * Parses `s3://BUCKET/FOLDER/CLUSTER[/NAME]`, and reads its keys from the environment. Uses the storage service of this
+ * cluster's backups, unless the environment names another.
+ * @returns null if `from` is only the name of a backup
+ * @throws DeployError E_INPUT, E_SECRET_MISSING
+ */
+export function parseOtherClusterBackups(from: string, { backup }: ClusterJson, env: Env): OtherClusterBackups | null {
+  if (!from.includes('/')) return null;
+  const [, location, cluster, name = ''] =
+    /^(s3:\/\/[^/]+.*?)\/([a-z0-9_-]+)(?:\/(\d{8}T\d{6}Z))?\/*$/.exec(from) ?? [];
+  if (location === undefined || cluster === undefined) {
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `${JSON.stringify(from)} is neither the name of a backup nor the folder of a cluster's backups.`,
+      hint: 'Write `backup.location` of the other cluster, a slash and its name: s3://backups/starrocks/production.',
+    });
+  }
+  const { RESTORE_ENDPOINT: endpoint, RESTORE_REGION: region } = env;
+  const own = Object.entries(backup?.properties ?? {}).filter(([key]) => LOCATION_PROPERTY.test(key));
+  const properties: Record<string, string> = {
+    ...(!endpoint && Object.fromEntries(own)),
+    ...(endpoint && { 'aws.s3.endpoint': endpoint }),
+    ...(region && { 'aws.s3.region': region }),
+  };
+  if (!properties['aws.s3.endpoint'] && !properties['aws.s3.region']) {
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `This run does not know which service has ${location}.`,
+      hint: 'Set RESTORE_REGION for AWS, or RESTORE_ENDPOINT for another service.',
+    });
+  }
+  const [id, key] = [secretValue(env['RESTORE_ACCESS_KEY']), secretValue(env['RESTORE_SECRET_KEY'])];
+  if (id === '' || key === '') {
+    throw new DeployError({
+      code: 'E_SECRET_MISSING',
+      message: `This run has no keys for the backups of ${cluster}.`,
+      hint: 'Set RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY. The keys only need to list and read.',
+    });
+  }
+  return { location, cluster, name, properties, secrets: { 'aws.s3.access_key': id, 'aws.s3.secret_key': key } };
+}

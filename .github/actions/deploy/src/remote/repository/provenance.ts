@@ -1,0 +1,107 @@
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
+import type { DeployMarker } from '../../planner/world/world.ts';
+import { createGitHubClient, type Env, gitHubApiUrl } from '../github/client.ts';
+import { gitUrlRepository } from '../github/server.ts';
+
+/**
+ * Who started a run, from where, and for which commit. It is stored on every machine that the run changes, and shown to
+ * runs that wait for the lock.
+ */
+export interface Provenance {
+  /** `owner/name`, or '' outside git. */
+  readonly repository: string;
+  /** 40 hex digits, or '' outside git. */
+  readonly commit: string;
+  /** URL of the workflow run, or `user@machine` in a terminal. */
+  readonly run: string;
+  readonly actor: string;
+  /** True if some of the deployed files are not in that commit. */
+  readonly uncommitted?: boolean;
+}
+
+const git = async (folder: string, ...args: string[]): Promise<string | null> => {
+  const answer = await runProgram('git', args, { cwd: folder }).catch(() => null);
+  return answer?.exitCode === 0 ? answer.stdout.trim() : null;
+};
+
+/**
+ * Reads the runner's environment and git.
+ * @param deployed files and folders that must be committed, so that the commit says what is deployed
+ */
+export async function readProvenance(folder: string, env: Env, deployed: readonly string[] = []): Promise<Provenance> {
+  const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id, GITHUB_SERVER_URL: server, GITHUB_ACTOR: actor } = env;
+  const commit = (await git(folder, 'rev-parse', 'HEAD')) ?? '';
+  if (repository !== undefined && id !== undefined) {
+    return {
+      repository,
+      commit,
+      run: `${server ?? 'https://github.com'}/${repository}/actions/runs/${id}`,
+      actor: actor ?? '',
+    };
+  }
+  const user = env['USER'] ?? env['LOGNAME'] ?? 'somebody';
+  const origin = (await git(folder, 'remote', 'get-url', 'origin')) ?? '';
+  const name = gitUrlRepository(origin) ?? '';
+  const open = deployed.length === 0 ? null : await git(folder, 'status', '--porcelain', '--', ...deployed);
+  const uncommitted = commit !== '' && open !== null && open !== '';
+  return { repository: name, commit, run: `${user}@${env['HOSTNAME'] ?? 'terminal'}`, actor: user, uncommitted };
+}
+
+/** Returns the newest commit of main in the remote repository; null if it cannot be read. */
+export async function headOfMain(folder: string, env: Env, token: string | null): Promise<string | null> {
+  const { GITHUB_REPOSITORY: repository } = env;
+  if (repository === undefined || token === null) {
+    // Git must not prompt for a password here, so `true` answers in place of a person.
+    const line = await git(folder, '-c', 'core.askPass=true', 'ls-remote', 'origin', 'refs/heads/main');
+    return /^[0-9a-f]{40}/.exec(line ?? '')?.[0] ?? null;
+  }
+  // The checkout leaves no credentials for git, so ask the API.
+  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  const head = await nullOnDeployError(github.get<{ readonly object: { readonly sha: string } }>('git/ref/heads/main'));
+  return head?.object.sha ?? null;
+}
+
+/**
+ * Refuses to replace a deployment of another repository, or of a commit that is no ancestor of this one: an old run
+ * that starts late would bring back old settings. The head of main may always deploy, even if its history was
+ * rewritten.
+ * @param head called only if it matters
+ * @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT
+ */
+export async function checkMayReplaceDeployment(
+  folder: string,
+  ours: Provenance,
+  host: string,
+  marker: DeployMarker,
+  head: () => Promise<string | null>,
+): Promise<void> {
+  if (marker.repository !== '' && ours.repository !== '' && marker.repository !== ours.repository) {
+    throw new DeployError({
+      code: 'E_OTHER_REPOSITORY',
+      host,
+      step: 'plan',
+      message: `${host} was deployed from ${marker.repository}, but this run is from ${ours.repository}.`,
+      hint: `Deploy from ${marker.repository}. If this repository replaces it, remove state/deployed.json from the machine's deploy_dir by hand.`,
+    });
+  }
+  if (marker.commit === '' || ours.commit === '' || marker.commit === ours.commit) return;
+  if ((await git(folder, 'merge-base', '--is-ancestor', marker.commit, ours.commit)) !== null) return;
+  const newest = await head();
+  if (newest === ours.commit) return;
+  const here = (await git(folder, 'cat-file', '-t', marker.commit)) !== null;
+  throw new DeployError({
+    code: 'E_NOT_A_DESCENDANT',
+    host,
+    step: 'plan',
+    message: `${host} runs commit ${short(marker.commit)} (${marker.run}), and ${short(ours.commit)} does not descend from it${
+      newest === null ? '' : `, nor is it the head of main, which is ${short(newest)}`
+    }.`,
+    hint:
+      newest === null && !here
+        ? "This clone does not have that commit, and the head of main could not be read. Fetch the whole history (fetch-depth: 0) and pull, then deploy again. If main was rewritten (a force push) and this is its head, remove state/deployed.json from the machine's deploy_dir by hand."
+        : 'Deploy the head of main. To go back to an older state, revert the commit on main.',
+  });
+}
+
+const short = (commit: string): string => commit.slice(0, 12);

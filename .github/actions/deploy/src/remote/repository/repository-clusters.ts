@@ -1,0 +1,77 @@
+import { existsSync } from 'node:fs';
+import { type ClusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
+import { DeployError } from '../../base/error.ts';
+import { visibleText } from '../../base/safe-text/visible.ts';
+
+/**
+ * Finds all clusters of a repository, and checks that GitHub and people can tell them apart.
+ * @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE
+ */
+export function repositoryClusters(top: string): ClusterLocation[] {
+  const all = findClusters(top);
+  checkClusterNamesDistinct(all);
+  for (const { file } of all) checkAlone(file);
+  return all;
+}
+
+/** If both cluster.yaml and cluster.yml exist, one of them would be ignored silently. */
+function checkAlone(file: string): void {
+  const other = file.replace(/yaml$/, 'yml');
+  if (other === file || !existsSync(other)) return;
+  throw new DeployError({
+    code: 'E_CLUSTER_TWICE',
+    message: `${file} and ${other} are both there, and a cluster has one file. Nothing was done.`,
+    hint: 'Delete the one that is not right.',
+  });
+}
+
+/** @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE */
+export function checkClusterNamesDistinct(all: readonly ClusterLocation[]): void {
+  for (const { folder } of all) if (folder !== null) checkClusterFolderName(folder);
+  for (const [index, one] of all.entries()) {
+    const same = ({ name, declares }: ClusterLocation): boolean =>
+      name === one.name || (declares !== null && declares === one.declares);
+    const other = all.slice(0, index).find(same);
+    if (other !== undefined) throw duplicateClusterError(other, one);
+  }
+}
+
+/** @throws DeployError E_UNKNOWN_CLUSTER, which lists the existing clusters */
+export function clusterNamed(name: string, all: readonly ClusterLocation[]): ClusterLocation {
+  const found = all.find(cluster => cluster.name === name);
+  if (found !== undefined) return found;
+  throw new DeployError({
+    code: 'E_UNKNOWN_CLUSTER',
+    message: `This repository has no cluster ${name === '' ? 'at its top' : JSON.stringify(name)}. Nothing was done.`,
+    hint: all.length === 0 ? 'It has no cluster.yaml.' : `Choose one: ${clusterListText(all)}.`,
+  });
+}
+
+/** Lists the clusters with their files, for a message. */
+export const clusterListText = (all: readonly ClusterLocation[]): string =>
+  all.map(({ name, file }) => `${name} (${file})`).join(', ');
+
+/**
+ * The folder's name becomes a part of the names of GitHub's environments `starrocks-NAME` and
+ * `starrocks-NAME-approval`, which do not distinguish capitals. With a folder `staging-approval`, one environment would
+ * have both meanings, and an approval could open the secrets of another cluster.
+ * @throws DeployError E_CLUSTER_FOLDER
+ */
+export function checkClusterFolderName(folder: string): void {
+  if (/^[a-z][a-z0-9-]{0,39}$/.test(folder) && !/(^|-)approval$/.test(folder)) return;
+  throw new DeployError({
+    code: 'E_CLUSTER_FOLDER',
+    message: `clusters/${visibleText(folder)} has a name that no cluster's folder can have.`,
+    hint: 'Use lower-case letters, digits and hyphens, begin with a letter, take at most 40 characters, and do not end with `approval`.',
+  });
+}
+
+/**
+ * Pull request comments and drift issues are keyed by the declared name, so two clusters would overwrite each other's.
+ */
+const duplicateClusterError = (one: ClusterLocation, other: ClusterLocation): DeployError =>
+  new DeployError({
+    code: 'E_CLUSTER_TWICE',
+    message: `${one.file} and ${other.file} have the same name, ${one.name === other.name ? one.name : one.declares}.`,
+    hint: 'Give the one that is not deployed yet another name: `cluster:` in its file, or its folder.',
+  });

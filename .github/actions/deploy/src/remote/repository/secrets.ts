@@ -1,0 +1,84 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { secretsIn } from '#compiler/rules/secret-detection.ts';
+import { DeployError } from '../../base/error.ts';
+import { VERBS, type Verb } from '../../base/verbs.ts';
+import { parseCompiledConf } from '../../planner/world/conf-values.ts';
+import { nodeServicesOf } from '../../planner/world/placement.ts';
+import type { Env } from '../github/client.ts';
+import type { DesiredState } from './desired-state.ts';
+
+/**
+ * Returns a secret without the trailing line break that `echo …
+ * gh secret set` and editors add; '' if it is unset.
+ */
+export const secretValue = (saved: string | undefined): string => saved?.replace(/[\r\n]+$/, '') ?? '';
+
+/** Returns the environment variables that cluster.yaml names for secrets, except that of the StarRocks password. */
+const secretVariablesByUse = ({ hosts, registry_login, shared_data, backup }: ClusterJson) => ({
+  inConf: hosts.flatMap(nodeServicesOf).flatMap(({ secrets = {} }) => Object.values(secrets)),
+  ofRegistry: registry_login === undefined ? [] : [registry_login.password_env],
+  ofVolume: Object.values(shared_data?.secrets ?? {}),
+  ofBackup: Object.values(backup?.secrets ?? {}),
+});
+
+/**
+ * Returns the values of the environment variables named by `fe_secrets`, `be_secrets`, `images.login` and
+ * `shared_data.secrets`; for a backup or a restore, those named by `backup.secrets`.
+ * Other runs require none if they are dry runs or start no service. If the variables are set, such a run gets the
+ * storage volume's secrets, which a plan compares, and the backups' secrets, with which `status` reads their age.
+ * @throws DeployError E_SECRET_MISSING, E_INPUT
+ */
+export function readServiceSecrets(
+  cluster: ClusterJson,
+  { mode, dryRun }: { readonly mode: Verb; readonly dryRun: boolean },
+  env: Env,
+): Readonly<Record<string, string>> {
+  const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariablesByUse(cluster);
+  const given = (name: string) => [name, secretValue(env[name])] as const;
+  const { usesBucket, startsServices, appliesAll } = VERBS[mode];
+  if (!usesBucket && (!startsServices || dryRun))
+    return Object.fromEntries([...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
+  const values = [...new Set(usesBucket ? ofBackup : [...inConf, ...ofRegistry, ...(appliesAll ? ofVolume : [])])].map(
+    given,
+  );
+  const missing = values.filter(([, value]) => value === '').map(([name]) => name);
+  const [first = ''] = missing;
+  if (missing.length > 0) {
+    throw new DeployError({
+      code: 'E_SECRET_MISSING',
+      message: `cluster.yaml reads secrets from ${missing.join(', ')}, but this run has no such environment variable.`,
+      hint: `Set it; in a workflow, write \`${first}: \${{ secrets.${first} }}\` under \`env\` of the step that runs the Action.`,
+    });
+  }
+  const long = values.find(([name, value]) => !usesBucket && inConf.includes(name) && /[\r\n\0]/.test(value));
+  if (long === undefined) return Object.fromEntries(values);
+  throw new DeployError({
+    code: 'E_INPUT',
+    message: `The secret in ${long[0]} has more than one line, which a conf file cannot hold.`,
+    hint: 'Put a secret of several lines into a file on the machines, and name that under `fe_files`.',
+  });
+}
+
+/** Masking a short value or an ordinary word, such as Java's `changeit`, would make reports and logs unreadable. */
+const CAN_BE_MASKED = /^(?=.*[^a-z]).{8,}$/;
+
+/**
+ * Returns the values to mask in reports and logs: the secrets in `env` that cluster.yaml names, and those in conf
+ * files.
+ */
+export function maskedValues(desired: DesiredState, env: Env): string[] {
+  const { cluster } = desired;
+  const names = new Set([cluster.password_env ?? [], ...Object.values(secretVariablesByUse(cluster))].flat());
+  const values = [...names].map(name => secretValue(env[name])).filter(value => value !== '');
+  return [...values, ...confSecrets(desired)];
+}
+
+function confSecrets({ files }: DesiredState): string[] {
+  const values = [...files.values()].flatMap(host =>
+    [...host].flatMap(([path, bytes]) => (path.endsWith('.conf') ? secretsOfFile(bytes.toString('utf8')) : [])),
+  );
+  return [...new Set(values)].filter(value => CAN_BE_MASKED.test(value));
+}
+
+const secretsOfFile = (conf: string): string[] =>
+  [...parseCompiledConf(conf, {})].flatMap(setting => secretsIn(...setting));

@@ -1,0 +1,291 @@
+import type { Duplex, Readable, Writable } from 'node:stream';
+import type { Client, ClientChannel } from 'ssh2';
+import { hostPort } from '#compiler/contract/address.ts';
+import { withDeadline } from '../../base/deadline.ts';
+import { DeployError } from '../../base/error.ts';
+import { ALLOW_FORWARDING_HINT } from '../../planner/conditions/network.ts';
+import { sshHostName } from './known-hosts.ts';
+import { logInOverSsh, type SshLoginOptions } from './login.ts';
+import { type SshTarget, sshCancelledError, sshUnreachableError } from './login-failure.ts';
+
+export interface SshConnectOptions extends SshLoginOptions {
+  /** Connections to bastions, shared by the hosts behind them. */
+  readonly bastions: Map<string, Promise<SshConnection>>;
+}
+
+export interface ExecLimits {
+  readonly timeoutMs: number;
+  /** Limit for standard output and standard error together. */
+  readonly maxBytes: number;
+}
+
+export interface ExecResult {
+  /** null if a signal ended the command. */
+  readonly code: number | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** A running command whose standard input and output are open. */
+export interface RemoteProcess {
+  readonly stream: Duplex;
+  readonly stderr: Readable;
+}
+
+/** One SSH connection. Every failure is a DeployError that names the machine. */
+export interface SshConnection {
+  readonly address: string;
+  /** Runs a command to its end. @throws DeployError E_CONNECTION_LOST, E_SSH_TIMEOUT, E_SSH_OUTPUT, E_CANCELLED */
+  exec(command: string, limits: ExecLimits): Promise<ExecResult>;
+  /** Starts a command and returns its streams. @throws DeployError E_CONNECTION_LOST, E_SSH_TIMEOUT, E_SSH_CHANNEL */
+  open(command: string): Promise<RemoteProcess>;
+  /** Opens a channel from the machine to a port. @throws ssh2's own error, with `reason` 2 for a closed port */
+  forward(host: string, port: number): Promise<Duplex>;
+  close(): void;
+}
+
+/** A running command whose output is streamed to the caller. */
+export interface StreamedCommand {
+  /** Its standard input. */
+  readonly input: Writable;
+  /** Settles after all output was passed on; null if a signal ended the command. @throws E_CONNECTION_LOST */
+  readonly exitCode: Promise<number | null>;
+}
+
+/** A connection that can also stream the output of a command for hours, and that signals its own end. */
+export interface StreamingConnection extends SshConnection {
+  /** Aborted when the connection is gone. */
+  readonly gone: AbortSignal;
+  /** Starts a command and streams its output. @throws DeployError as `open` does */
+  attach(command: string, to: { readonly stdout: Writable; readonly stderr: Writable }): Promise<StreamedCommand>;
+}
+
+/** Opens one connection. @throws DeployError as `logInOverSsh` does */
+export async function openSshConnection(access: SshTarget, options: SshConnectOptions): Promise<StreamingConnection> {
+  const bastion = access.bastion === null ? null : await connectToBastion(access, options);
+  const client = await logInOverSsh(access, options, bastion && (() => forwardToSshPort(bastion, access)));
+  return wrapClient(client, access, options, () => undefined);
+}
+
+/** All hosts behind a bastion share one connection to it. After a failure or an end, the next host opens a new one. */
+async function connectToBastion(access: SshTarget, options: SshConnectOptions): Promise<SshConnection> {
+  const { bastion, address } = access;
+  if (bastion === null) throw new Error('no bastion');
+  const name = sshHostName(bastion.host, bastion.port);
+  const key = `${bastion.user}@${name}`;
+  const forget = () => void (options.bastions.get(key) === opened && options.bastions.delete(key));
+  const gate: SshTarget = { ...bastion, sudo: false, bastion: null, address: bastion.host };
+  const opened: Promise<SshConnection> =
+    options.bastions.get(key) ??
+    logInOverSsh(gate, options, null).then(client => wrapClient(client, gate, options, () => forget()));
+  options.bastions.set(key, opened);
+  try {
+    return await opened;
+  } catch (error) {
+    forget();
+    if (!(error instanceof DeployError)) throw error;
+    const { problem } = error;
+    throw new DeployError({
+      ...problem,
+      host: address,
+      message: `Cannot reach ${address} through the bastion ${name}: ${problem.message}`,
+    });
+  }
+}
+
+/**
+ * Opens a stream to the SSH port of a machine behind its bastion.
+ * @throws DeployError as `openSshConnection` does
+ */
+export async function tunnelThroughBastion(access: SshTarget, options: SshConnectOptions): Promise<Duplex> {
+  return forwardToSshPort(await connectToBastion(access, options), access);
+}
+
+/** sshd gives reason 1 if it may not forward to that port, whether or not the port is open. */
+export const isForwardingForbidden = (error: unknown): boolean =>
+  typeof error === 'object' && error !== null && 'reason' in error && error.reason === 1;
+
+async function forwardToSshPort(way: SshConnection, { address, host, port }: SshTarget): Promise<Duplex> {
+  try {
+    return await way.forward(host, port);
+  } catch (error) {
+    const why = error instanceof Error ? error.message : String(error);
+    const { problem } = sshUnreachableError(
+      address,
+      sshHostName(host, port),
+      `the bastion ${way.address} says: ${why}`,
+    );
+    const hint = `Let the bastion forward ports. ${ALLOW_FORWARDING_HINT}.`;
+    throw new DeployError(isForwardingForbidden(error) ? { ...problem, hint } : problem);
+  }
+}
+
+export const connectionLostError = (address: string, what: string): DeployError =>
+  new DeployError({
+    code: 'E_CONNECTION_LOST',
+    host: address,
+    message: `The SSH connection to ${address} was lost while ${what}.`,
+    hint: 'The machine finishes the step that it started. Deploy again: the next run checks the machine and continues.',
+  });
+
+function wrapClient(
+  client: Client,
+  { address }: SshTarget,
+  { counters, signal, limitSeconds }: SshConnectOptions,
+  whenOver: () => void,
+): StreamingConnection {
+  const gone = new AbortController();
+  let ending = false;
+  const over = () => {
+    ending = true;
+    client.destroy();
+    whenOver();
+    // Wait one turn, because the channel's buffer may still hold the answer of a finished command.
+    setImmediate(() => gone.abort());
+  };
+  client.on('error', over).once('end', over).once('close', over);
+  const lostWhile = (what: string) => [gone.signal, () => connectionLostError(address, what)] as const;
+  // `listen` must run at the moment the channel opens: a short command's exit may come in the same packet.
+  const channel = <T>(
+    command: string,
+    listen: (stream: ClientChannel) => T,
+  ): Promise<{ stream: ClientChannel; heard: T }> =>
+    new Promise((resolve, reject) => {
+      const refused = (error: Error) =>
+        reject(ending ? connectionLostError(address, 'a command was started') : noChannelError(address, error.message));
+      try {
+        client.exec(command, (error, stream) => {
+          if (error !== undefined) return refused(error);
+          // Without this handler, a channel that breaks while it is not read would end the process.
+          stream.on('error', () => undefined);
+          resolve({ stream, heard: listen(stream) });
+        });
+      } catch {
+        // ssh2 throws once its socket has ended.
+        reject(connectionLostError(address, 'a command was to be started'));
+      }
+    });
+  const started = async <T>(command: string, listen: (stream: ClientChannel) => T) => {
+    const opening = channel(command, listen);
+    return withDeadline(opening, {
+      ms: limitSeconds * 1000,
+      late: () => commandTimeoutError(address, limitSeconds * 1000, 'ssh'),
+      stops: [lostWhile('a command was started')],
+    }).catch(error => {
+      opening.then(late => late.stream.destroy()).catch(() => undefined);
+      throw error;
+    });
+  };
+  return {
+    address,
+    gone: gone.signal,
+    open: async command => {
+      const { stream } = await started(command, () => undefined);
+      return { stream, stderr: stream.stderr };
+    },
+    attach: async (command, to) => {
+      const { stream, heard } = await started(command, channel => {
+        const over = waitForExit(channel, address);
+        over.catch(() => undefined);
+        channel.pipe(to.stdout, { end: false });
+        channel.stderr.pipe(to.stderr, { end: false });
+        return { over };
+      });
+      const lost = new Promise<never>((_, reject) => {
+        gone.signal.addEventListener('abort', () => reject(connectionLostError(address, 'a command ran')), {
+          once: true,
+        });
+      });
+      return { input: stream, exitCode: Promise.race([heard.over, lost]) };
+    },
+    exec: async (command, { timeoutMs, maxBytes }) => {
+      const opening = channel(command, stream => {
+        counters.exchanges += 1;
+        const result = collectOutput(stream, address, maxBytes);
+        result.catch(() => undefined);
+        return { result };
+      });
+      const run = opening.then(({ heard }) => heard.result);
+      return withDeadline(run, {
+        ms: timeoutMs,
+        late: () => commandTimeoutError(address, timeoutMs, 'query'),
+        stops: [lostWhile('a command ran'), [signal, () => sshCancelledError(address)]],
+      }).finally(() => {
+        opening.then(({ stream }) => stream.destroy()).catch(() => undefined);
+      });
+    },
+    forward: (to, toPort) =>
+      new Promise((resolve, reject) => {
+        const isLost = () => reject(connectionLostError(address, `${hostPort(to, toPort)} was to be reached`));
+        if (ending) return isLost();
+        counters.forwards += 1;
+        try {
+          client.forwardOut('127.0.0.1', 0, to, toPort, (error, stream) => {
+            if (error === undefined) resolve(stream);
+            else if (ending) isLost();
+            else reject(error);
+          });
+        } catch {
+          // ssh2 throws once its socket has ended.
+          isLost();
+        }
+      }),
+    // `client.end` would wait for the other side: a dead machine would hold up the run for as long as TCP tries.
+    close: () => void client.destroy(),
+  };
+}
+
+function waitForExit(stream: ClientChannel, address: string): Promise<number | null> {
+  return new Promise((resolve, reject) => {
+    let code: number | null | undefined;
+    stream.on('exit', (exit: number | null) => {
+      code = exit;
+    });
+    // Wait for 'close', because output may still arrive after 'exit'.
+    stream.on('close', () =>
+      code === undefined ? reject(connectionLostError(address, 'a command ran')) : resolve(code),
+    );
+  });
+}
+
+function collectOutput(stream: ClientChannel, address: string, maxBytes: number): Promise<ExecResult> {
+  return new Promise((resolve, reject) => {
+    const stdout: Buffer[] = [];
+    const stderr: Buffer[] = [];
+    let bytes = 0;
+    const take = (into: Buffer[]) => (chunk: Buffer) => {
+      bytes += chunk.length;
+      if (bytes > maxBytes) reject(tooMuchOutputError(address));
+      else into.push(chunk);
+    };
+    stream.on('data', take(stdout));
+    stream.stderr.on('data', take(stderr));
+    const text = (chunks: Buffer[]) => Buffer.concat(chunks).toString('utf8');
+    waitForExit(stream, address).then(code => resolve({ code, stdout: text(stdout), stderr: text(stderr) }), reject);
+    stream.end();
+  });
+}
+
+const noChannelError = (address: string, why: string): DeployError =>
+  new DeployError({
+    code: 'E_SSH_CHANNEL',
+    host: address,
+    message: `${address} accepts the login but runs no command: ${why}.`,
+    hint: 'Check MaxSessions and ForceCommand in its sshd_config, and the login shell of that user.',
+  });
+
+const commandTimeoutError = (address: string, timeoutMs: number, key: 'ssh' | 'query'): DeployError =>
+  new DeployError({
+    code: 'E_SSH_TIMEOUT',
+    host: address,
+    message: `${address} did not answer a command within ${timeoutMs / 1000} s.`,
+    hint: `Check whether the machine is overloaded or its disk hangs. \`timeouts.${key}\` sets the limit.`,
+  });
+
+const tooMuchOutputError = (address: string): DeployError =>
+  new DeployError({
+    code: 'E_SSH_OUTPUT',
+    host: address,
+    message: `${address} sent more output than this run accepts.`,
+    hint: 'Check what the login shell of that user prints.',
+  });

@@ -1,0 +1,256 @@
+import { connect as openSocket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import ssh2, { type Client, type ConnectConfig } from 'ssh2';
+import { withDeadline } from '../../base/deadline.ts';
+import { DeployError } from '../../base/error.ts';
+import type { SshCounters } from './counters.ts';
+import { KeyOffer, type Keyring, keyringOf, type SshCredentials } from './credentials.ts';
+import { hostKeyCheckFor } from './host-key.ts';
+import { type KnownHosts, sshHostName } from './known-hosts.ts';
+import {
+  earlyCloseError,
+  handshakeTimeoutError,
+  keysRefusedError,
+  loginError,
+  RetryableLoginError,
+  type SshError,
+  type SshTarget,
+  sshCancelledError,
+  watchForRefusalLine,
+} from './login-failure.ts';
+import type { LoginKey } from './own-key.ts';
+
+export interface SshLoginOptions {
+  readonly credentials: SshCredentials;
+  readonly knownHosts: KnownHosts;
+  readonly counters: SshCounters;
+  /** Cancels logins and commands. An operation of a machine's session still runs to its end. */
+  readonly signal: AbortSignal;
+  /** Limit in seconds for TCP, handshake and authentication together. */
+  readonly limitSeconds: number;
+}
+
+/** Opens a stream to the machine's SSH port through its bastion; null where the machine is reached directly. */
+export type BastionTunnel = (() => Promise<Duplex>) | null;
+
+const ALGORITHMS = {
+  kex: [
+    'curve25519-sha256',
+    'curve25519-sha256@libssh.org',
+    'ecdh-sha2-nistp256',
+    'ecdh-sha2-nistp384',
+    'ecdh-sha2-nistp521',
+    'diffie-hellman-group16-sha512',
+    'diffie-hellman-group14-sha256',
+  ],
+  cipher: ['aes128-gcm@openssh.com', 'aes256-gcm@openssh.com', 'aes128-ctr', 'aes256-ctr'],
+  hmac: ['hmac-sha2-256-etm@openssh.com', 'hmac-sha2-512-etm@openssh.com', 'hmac-sha2-256', 'hmac-sha2-512'],
+};
+
+/** A login may fail for a moment, so it is tried again. A command is not, because it may have run. */
+const MAX_ATTEMPTS = 4;
+
+/** After a few wrong logins, OpenSSH refuses an address for 10 to 20 s. */
+const REFUSAL_WAIT_MS = 30_000;
+const LONGEST_PAUSE_MS = 3000;
+
+/** Number of logins that may end with wrong keys only. After the third, OpenSSH refuses the address for a while. */
+const MAX_KEY_ROUNDS = 3;
+
+/**
+ * Logs in, and tries again where that can help.
+ * @throws DeployError with the address: E_UNREACHABLE, E_CONNECTION_REFUSED_EARLY, E_SSH_TIMEOUT, E_SSH_ALGORITHMS,
+ * E_AUTH, E_CANCELLED, those of host keys, and E_KEY_FORMAT
+ */
+export async function logInOverSsh(access: SshTarget, options: SshLoginOptions, way: BastionTunnel): Promise<Client> {
+  const keyring = withHostInErrors(access, () => keyringOf(options.credentials));
+  return keyring.runLogin(async () => {
+    const login = { access, options, way, keyring, refused: new Set<LoginKey>() };
+    const tries = { attempts: 0, rounds: 0, waits: null };
+    for (;;) {
+      try {
+        return await raceTwoLogins(login);
+      } catch (error) {
+        await applyRemedy(error, login, tries);
+      }
+    }
+  });
+}
+
+interface RetryState {
+  attempts: number;
+  /** Logins that ended with wrong keys only. */
+  rounds: number;
+  /** `performance.now()` at which the server first said that it accepts no logins; null if it has not. */
+  waits: number | null;
+}
+
+/** Applies the remedy for a failed login. @throws the error again if it has none */
+async function applyRemedy(error: unknown, login: LoginContext, tries: RetryState): Promise<void> {
+  const remedy = error instanceof RetryableLoginError ? error.remedy : null;
+  tries.attempts += 1;
+  if (remedy?.do === 'unlock') return unlock(remedy.key, login);
+  if (remedy?.do === 'go on') {
+    tries.rounds += 1;
+    if (tries.rounds === MAX_KEY_ROUNDS) throw error;
+    for (const key of remedy.refused) login.refused.add(key);
+    return;
+  }
+  if (remedy?.do === 'wait') {
+    tries.waits ??= performance.now();
+    if (performance.now() - tries.waits > REFUSAL_WAIT_MS) throw error;
+  } else if (!isTransientLoginError(error) || tries.attempts >= MAX_ATTEMPTS) throw error;
+  const ms = Math.min(LONGEST_PAUSE_MS, 100 * 2 ** tries.attempts * (0.5 + Math.random()));
+  await sleep(ms, undefined, { signal: login.options.signal }).catch(() => {
+    throw sshCancelledError(login.access.address);
+  });
+}
+
+const isTransientLoginError = (error: unknown): boolean =>
+  error instanceof DeployError && /^E_(CONNECTION_REFUSED_EARLY|UNREACHABLE)$/.test(error.problem.code);
+
+interface LoginContext {
+  readonly access: SshTarget;
+  readonly options: SshLoginOptions;
+  readonly way: BastionTunnel;
+  readonly keyring: Keyring;
+  /** Keys that the machine has refused. */
+  readonly refused: Set<LoginKey>;
+}
+
+/** Asks for the passphrase. Without it, the next login goes on with other keys. */
+async function unlock(key: LoginKey, { access, options, keyring }: LoginContext): Promise<void> {
+  if (key.publicKey !== null) keyring.accept(key);
+  await withDeadline(key.unlock(), {
+    // The prompt has a time limit of its own.
+    ms: 2 ** 31 - 1,
+    late: () => sshCancelledError(access.address),
+    stops: [[options.signal, () => sshCancelledError(access.address)]],
+  });
+}
+
+/**
+ * Logs in. TCP doubles its wait each time that it loses the same packet, so a second login starts after half of the
+ * time limit, and the first one to succeed counts.
+ */
+async function raceTwoLogins(login: LoginContext): Promise<Client> {
+  const { options } = login;
+  options.counters.connections += 1;
+  const over = new AbortController();
+  const stoppable = { ...login, options: { ...options, signal: AbortSignal.any([options.signal, over.signal]) } };
+  const first = attemptLogin(stoppable);
+  const second = sleep(options.limitSeconds * 500, undefined, { signal: stoppable.options.signal })
+    .then(() => attemptLogin(stoppable))
+    .catch(() => first);
+  try {
+    return await Promise.race([first, second]);
+  } finally {
+    over.abort();
+  }
+}
+
+async function attemptLogin(login: LoginContext): Promise<Client> {
+  const { access, options, way } = login;
+  const { address, host, port } = access;
+  const { limitSeconds, signal } = options;
+  const client = new ssh2.Client();
+  let stream: Duplex | null = null;
+  let over = false;
+  const work = async () => {
+    stream = way === null ? openSocket({ host, port }) : await way();
+    stream.on('error', () => undefined);
+    if (over) return void stream.destroy();
+    await handshake(client, stream, login);
+  };
+  try {
+    await withDeadline(work(), {
+      ms: limitSeconds * 1000,
+      late: () => handshakeTimeoutError(address, sshHostName(host, port), limitSeconds),
+      stops: [[signal, () => sshCancelledError(address)]],
+    });
+    return client;
+  } catch (error) {
+    over = true;
+    client.destroy();
+    (stream as Duplex | null)?.destroy();
+    throw error instanceof DeployError ? withHost(access, error) : error;
+  }
+}
+
+function withHost({ address }: SshTarget, error: DeployError): DeployError {
+  const problem = { ...error.problem, host: address, step: 'connect' };
+  return error instanceof RetryableLoginError
+    ? new RetryableLoginError(problem, error.remedy)
+    : new DeployError(problem);
+}
+
+function withHostInErrors<T>(access: SshTarget, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw error instanceof DeployError ? withHost(access, error) : error;
+  }
+}
+
+async function handshake(client: Client, stream: Duplex, login: LoginContext): Promise<void> {
+  const { access, options, keyring, refused } = login;
+  const { host, port, user, address } = access;
+  const name = sshHostName(host, port);
+  const pin = hostKeyCheckFor(host, port, access.host_key, options.knownHosts);
+  // Offer only keys: the usual first attempt without one costs a round trip, and one of sshd's MaxAuthTries.
+  const offer = new KeyOffer(
+    user,
+    keyring.keysInOrder().filter(key => !refused.has(key)),
+  );
+  let refusal: DeployError | null = null;
+  let unsigned = '';
+  let words = () => '';
+  const config: ConnectConfig = {
+    host,
+    port,
+    username: user,
+    authHandler: () => offer.next(),
+    readyTimeout: 0,
+    // A machine that is silent for twice the limit has lost the connection.
+    keepaliveInterval: options.limitSeconds * 500,
+    keepaliveCountMax: 3,
+    algorithms: { ...ALGORITHMS, serverHostKey: [...pin.algorithms] } as ConnectConfig['algorithms'] & object,
+    hostVerifier: (shown: Buffer) => {
+      try {
+        pin.check(shown);
+        return true;
+      } catch (error) {
+        if (!(error instanceof DeployError)) throw error;
+        refusal = error;
+        return false;
+      }
+    },
+    sock: stream as NonNullable<ConnectConfig['sock']>,
+  };
+  await new Promise<void>((resolve, reject) => {
+    client.once('ready', () => {
+      const right = offer.offered.at(-1);
+      if (right !== undefined) keyring.accept(right);
+      resolve();
+    });
+    client.on('error', (error: SshError) => {
+      // After an agent's error, ssh2 tries the next key, and in the end reports only that no key was left.
+      if (error.level === 'agent') unsigned = error.message;
+      else
+        reject(
+          refusal ??
+            keysRefusedError(error, access, { credentials: options.credentials, offer, unsigned }) ??
+            loginError(error, access, words()),
+        );
+    });
+    // Listen for 'end' too: a channel of a bastion may end without ever closing.
+    const hungUp = () => reject(refusal ?? earlyCloseError(address, name, 'it hung up', words()));
+    client.once('end', hungUp).once('close', hungUp);
+    // Otherwise each request waits up to 40 ms until the machine has acknowledged the last packet.
+    client.once('connect', () => client.setNoDelay());
+    client.connect(config);
+    // Listen only after `client.connect`: ssh2 has paused the stream until it listens itself.
+    words = watchForRefusalLine(stream);
+  });
+}

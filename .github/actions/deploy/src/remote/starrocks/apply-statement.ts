@@ -1,0 +1,230 @@
+import { hostPort } from '#compiler/contract/address.ts';
+import { addressKind } from '#compiler/rules/addresses.ts';
+import { DeployError } from '../../base/error.ts';
+import { operationText } from '../../planner/world/operation.ts';
+import { renameHostSql } from '../../planner/world/rows.ts';
+import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
+import { IPV4_MAPPED_PREFIX, isBackendAt, sameSwitches } from '../../planner/world/world.ts';
+import { isStoredStatement, statementHandlerOf } from './by-sql.ts';
+import type { SqlConnection } from './client.ts';
+import { type SqlAccess, type SqlLogin, withFeLogin } from './login.ts';
+import {
+  checkSqlAddress,
+  type NodeStatement,
+  nodeStatementText,
+  sqlConflictError,
+  switchStatements,
+} from './node-statements.ts';
+import { readSwitches } from './read-settings.ts';
+import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from './retry.ts';
+import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './rows.ts';
+import { SqlFailure, type SqlFault } from './sql-failure.ts';
+
+/** Statements that are checked by SHOW. The others change only the memory of single nodes, or nothing. */
+type PersistentStatement = Exclude<SqlStatement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
+
+/** A leader hands over within 3 s (measured by StarRocks' developers). */
+const HANDOVER_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
+
+/**
+ * Applies one statement: checks SHOW, sends the statement, checks SHOW again. Only SHOW proves success, because an
+ * answer may get lost, and StarRocks also says "already exists" of a node with other settings. Tries again while the
+ * metadata lock is taken or no FE leads.
+ * @returns 'already' if there was nothing to do
+ * @throws DeployError if SHOW contradicts the statement, StarRocks refuses it, or the time limit ends
+ */
+export async function applyStatement(
+  access: SqlAccess,
+  statement: PersistentStatement,
+  patience = ELECTION_RETRY,
+): Promise<'done' | 'already'> {
+  let sent = false;
+  let accepted = false;
+  return withRetries(patience, async isLate => {
+    const wasDone = await withFeLogin(access, async session => {
+      if (await isDone(session, access, statement, accepted)) return true;
+      sent = true;
+      await sendStatement(session.sql, access, statement);
+      accepted = true;
+      return false;
+    });
+    if (wasDone) return sent ? 'done' : 'already';
+    // Log in again, because only a new login shows whether a user has the password.
+    if (await withFeLogin(access, session => isDone(session, access, statement, true))) return 'done';
+    if (isLate()) throw statement.kind === 'moveBackend' ? backendNotMovedError(statement) : noEffectError(statement);
+    return RETRY_AGAIN;
+  });
+}
+
+/**
+ * Asks the leader to hand over to a follower. Never fails, because a leader that stops without it costs only an election.
+ * Clusters with shared data do not have the statement.
+ */
+export async function handLeadershipOver(
+  access: SqlAccess,
+  statement: Extract<SqlStatement, { kind: 'transferLeader' }>,
+  patience = HANDOVER_RETRY,
+): Promise<void> {
+  try {
+    await applyStatement(access, statement, patience);
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+  }
+}
+
+async function sendStatement(sql: SqlConnection, access: SqlAccess, statement: PersistentStatement): Promise<void> {
+  if (isStoredStatement(statement)) return void (await statementHandlerOf(statement).send(sql, access, statement));
+  switch (statement.kind) {
+    case 'setSwitches':
+      // StarRocks reports an error while one FE is down, but still changes the others (seen): the values of each FE
+      // decide.
+      for (const text of switchStatements(statement.switches)) await queryIgnoring(sql, text, 'partly');
+      return;
+    case 'createImage':
+      await sql.query('ALTER SYSTEM CREATE IMAGE');
+      return;
+    case 'moveBackend':
+      await moveBackend(sql, statement);
+      return;
+    default:
+      // Another client may have been quicker, for example the node's own start script: SHOW decides.
+      await queryIgnoring(sql, nodeStatementText(statement), 'already-exists');
+  }
+}
+
+async function queryIgnoring(sql: SqlConnection, text: string, fault: SqlFault): Promise<void> {
+  try {
+    await sql.query(text);
+  } catch (error) {
+    if (!(error instanceof SqlFailure && error.fault === fault)) throw error;
+  }
+}
+
+/**
+ * Returns whether SHOW shows the effect of the statement.
+ * @param accepted StarRocks has accepted the statement in this run
+ * @throws DeployError E_SQL_CONFLICT if SHOW contradicts it
+ */
+async function isDone(
+  session: SqlLogin,
+  access: SqlAccess,
+  statement: PersistentStatement,
+  accepted: boolean,
+): Promise<boolean> {
+  if (isStoredStatement(statement)) return statementHandlerOf(statement).isDone(session, access, statement);
+  const { sql } = session;
+  switch (statement.kind) {
+    case 'setSwitches':
+      // The values of this FE say nothing about the others, so the statement is sent at least once.
+      return accepted && sameSwitches(await readSwitches(sql), statement.switches);
+    case 'createImage':
+      // No SHOW statement shows an image; the operation that needs its files waits for them.
+      return accepted;
+    case 'addFollower':
+    case 'addObserver':
+      return isAdded(sql, statement);
+    case 'moveBackend':
+      return (await backendAt(sql, { host: statement.to, port: statement.port })) !== undefined;
+    case 'addBackend':
+      return (await backendAt(sql, statement)) !== undefined;
+    case 'addComputeNode':
+      return (await computeNodeAt(sql, statement)) !== undefined;
+    case 'dropComputeNode':
+      return (await computeNodeAt(sql, statement)) === undefined;
+    case 'dropFollower':
+    case 'dropObserver': {
+      const rows = parseFrontendRows(await sql.query('SHOW FRONTENDS'));
+      return !rows.some(row => row.host === statement.host && row.edit_log_port === statement.port);
+    }
+    case 'dropBackend':
+      return (await backendAt(sql, statement)) === undefined;
+    case 'decommissionBackend': {
+      // StarRocks removes the row once the BE is empty, so a missing row counts as success.
+      const row = await backendAt(sql, statement);
+      return row === undefined || row.system_decommissioned;
+    }
+    case 'cancelDecommission': {
+      const row = await backendAt(sql, statement);
+      if (row === undefined)
+        throw sqlConflictError(`the BE ${hostPort(statement.host, statement.port)} is no longer registered`);
+      return !row.system_decommissioned;
+    }
+    case 'transferLeader': {
+      const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(one => one.host === statement.host);
+      if (row === undefined) throw sqlConflictError(`the FE ${statement.host} is no longer registered`);
+      return row.role === 'LEADER';
+    }
+  }
+}
+
+async function backendAt(sql: SqlConnection, node: Parameters<typeof isBackendAt>[1]) {
+  return parseBackendRows(await sql.query('SHOW BACKENDS')).find(row => isBackendAt(row, node));
+}
+
+async function computeNodeAt(sql: SqlConnection, node: NodeStatement) {
+  return parseComputeNodeRows(await sql.query('SHOW COMPUTE NODES')).find(row => isBackendAt(row, node));
+}
+
+async function isAdded(sql: SqlConnection, { kind, host, port }: NodeStatement): Promise<boolean> {
+  const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(candidate => candidate.host === host);
+  if (row === undefined) return false;
+  // StarRocks allows one FE per host and ignores the port when it says "already exists".
+  if (row.edit_log_port !== port)
+    throw sqlConflictError(`the FE ${host} is registered with edit_log_port ${row.edit_log_port}`);
+  if ((row.role === 'OBSERVER') !== (kind === 'addObserver'))
+    throw sqlConflictError(`the FE ${host} is registered as ${row.role}`);
+  return true;
+}
+
+const noEffectError = (statement: PersistentStatement) =>
+  new DeployError({
+    code: 'E_SQL_NOT_DONE',
+    message: `StarRocks reported no error for ${operationText({ kind: 'sql', statement })}, but SHOW does not show the change.`,
+    hint: 'Check whether two clusters answer at these addresses, then run again.',
+  });
+
+type MoveBackendStatement = Extract<SqlStatement, { readonly kind: 'moveBackend' }>;
+
+/**
+ * Returns the addresses that a BE gets one after the other. StarRocks refuses to change one IPv4 address into another
+ * (`Can't change ip to ip`), so the BE first gets the new address in IPv6 form, which StarRocks takes for a host name.
+ * @throws DeployError E_SQL_VALUE for an invalid address
+ */
+export function backendAddressSteps({ host, to }: MoveBackendStatement): readonly string[] {
+  for (const one of [host.replace(IPV4_MAPPED_PREFIX, ''), to]) checkSqlAddress(one);
+  return addressKind(host) === 'ipv4' && addressKind(to) === 'ipv4'
+    ? [host, `${IPV4_MAPPED_PREFIX}${to}`, to]
+    : [host, to];
+}
+
+/**
+ * Gives a BE the new address of its machine. The statement has no port: each call changes one BE of that address.
+ * @throws DeployError E_ADDRESS_MOVED, with the statement for a host name, if StarRocks refuses the address
+ */
+async function moveBackend(sql: SqlConnection, move: MoveBackendStatement): Promise<void> {
+  const addresses = backendAddressSteps(move);
+  for (const [at, to] of addresses.slice(1).entries()) {
+    const from = addresses[at] ?? '';
+    try {
+      await sql.query(renameHostSql('BACKEND', from, to));
+    } catch (error) {
+      if (!(error instanceof SqlFailure)) throw error;
+      if (REFUSALS.has(error.fault)) throw backendNotMovedError({ ...move, host: from }, error.message);
+      // The step of another BE on this machine, or a killed run, may have changed the address already: SHOW decides.
+      if (error.fault !== 'does-not-exist') throw error;
+    }
+  }
+}
+
+const REFUSALS: ReadonlySet<SqlFault> = new Set(['refused', 'already-exists']);
+
+/** @param answer what StarRocks says; absent if it reports no error, and SHOW does not show the change */
+const backendNotMovedError = (
+  { host, port, to }: MoveBackendStatement,
+  answer = 'SHOW BACKENDS does not show it',
+): DeployError =>
+  new DeployError({
+    code: 'E_ADDRESS_MOVED',
+    message: `StarRocks did not take ${to} as the new address of the BE ${hostPort(host, port)}: ${answer.replace(/\.$/, '')}. The BE keeps its tablets.`,
+    hint: `Run \`${renameHostSql('BACKEND', host, 'NAME')}\`, with a host name that all machines know for ${to}, and deploy again.`,
+  });

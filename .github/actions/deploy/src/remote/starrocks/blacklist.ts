@@ -1,0 +1,92 @@
+import { DeployError } from '../../base/error.ts';
+import { type BackendRow, type BlacklistEntry, type Known, known, unknown } from '../../planner/world/world.ts';
+import { isPortClosed } from '../ssh/closed-port.ts';
+import type { SqlConnection } from './client.ts';
+import { type FeQueryOptions, type MachineRoute, withFeConnection } from './cluster-state.ts';
+import { type RetryPolicy, withRetries } from './retry.ts';
+import { RowColumns } from './rows.ts';
+import { SqlFailure } from './sql-failure.ts';
+
+/** No FE forwards these statements: each one is about the list of the FE that gets it. */
+const LISTS = {
+  be: {
+    id: 'BackendId',
+    show: 'SHOW BACKEND BLACKLIST',
+    add: (id: bigint) => `ADD BACKEND BLACKLIST ${id}`,
+    remove: (id: bigint) => `DELETE BACKEND BLACKLIST ${id}`,
+  },
+  cn: {
+    id: 'ComputeNodeId',
+    show: 'SHOW COMPUTE NODE BLACKLIST',
+    add: (id: bigint) => `ADD COMPUTE NODE BLACKLIST ${id}`,
+    remove: (id: bigint) => `DELETE COMPUTE NODE BLACKLIST ${id}`,
+  },
+} as const;
+
+export type BlacklistKind = keyof typeof LISTS;
+
+async function readBlacklist(sql: SqlConnection, kind: BlacklistKind): Promise<BlacklistEntry[]> {
+  const { show, id } = LISTS[kind];
+  return (await sql.query(show)).map(row => {
+    const columns = new RowColumns(show, row);
+    return { id: columns.text(id), automatic: columns.text('AddBlackListType') === 'AUTO' };
+  });
+}
+
+/** Reads these lists of one FE. Returns 'denied' if the user lacks the privilege BLACKLIST. */
+export async function observeBlacklist(
+  fe: MachineRoute,
+  kinds: readonly BlacklistKind[],
+  options: FeQueryOptions,
+): Promise<Known<readonly BlacklistEntry[]> | 'denied'> {
+  try {
+    return await withFeConnection(fe, options, async sql => {
+      const entries: BlacklistEntry[] = [];
+      for (const kind of kinds) entries.push(...(await readBlacklist(sql, kind)));
+      return known(entries);
+    });
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    return error instanceof SqlFailure && error.fault === 'no-privilege' ? 'denied' : unknown(error.message);
+  }
+}
+
+const BUSY_FE_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
+
+/**
+ * Adds the BE to the list of one FE, or removes it. An FE that has stopped needs neither: it starts with an empty list.
+ * @throws DeployError if the FE refuses, does not answer, or does not show the change
+ */
+export async function changeBlacklist(
+  fe: MachineRoute,
+  row: BackendRow,
+  change: 'add' | 'remove',
+  options: FeQueryOptions,
+): Promise<void> {
+  const kind = row.computes === true ? 'cn' : 'be';
+  const text = LISTS[kind][change](BigInt(row.id));
+  const attempt = async (sql: SqlConnection): Promise<void> => {
+    await sql.query(text);
+    const isListed = (await readBlacklist(sql, kind)).some(({ id, automatic }) => id === row.id && !automatic);
+    if (isListed !== (change === 'add')) throw noEffectError(fe, text);
+  };
+  let isStopped = false;
+  const forward: MachineRoute['forward'] = (host, port) =>
+    fe.forward(host, port).catch(error => {
+      isStopped = isPortClosed(error);
+      throw error;
+    });
+  await withRetries(BUSY_FE_RETRY, () =>
+    withFeConnection({ ...fe, forward }, options, attempt).catch(error => {
+      if (isStopped) return;
+      throw error instanceof DeployError ? error : new SqlFailure('timeout', `${fe.address}: ${String(error)}`);
+    }),
+  );
+}
+
+const noEffectError = ({ address }: MachineRoute, text: string): DeployError =>
+  new DeployError({
+    code: 'E_SQL_NOT_DONE',
+    message: `The FE ${address} reported no error for \`${text}\`, but SHOW does not show the change.`,
+    hint: 'Check whether somebody else changes its blacklist, then run again.',
+  });

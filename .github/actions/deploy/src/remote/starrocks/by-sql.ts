@@ -1,0 +1,95 @@
+import { hostPort } from '#compiler/contract/address.ts';
+import type { SqlEntryStatement } from '../../planner/world/by-sql/table.ts';
+import { variableHasValue } from '../../planner/world/by-sql/variables.ts';
+import { type ClusterRows, isBackendAt } from '../../planner/world/world.ts';
+import type { SqlConnection } from './client.ts';
+import { createDeployUser } from './deploy-user.ts';
+import { readGlobalVariables, setGlobalVariables } from './global-variables.ts';
+import { type SqlAccess, type SqlLogin, setPassword } from './login.ts';
+import { nodeStatementText, sqlConflictError } from './node-statements.ts';
+import { parseBackendRows } from './rows.ts';
+import { SqlFailure } from './sql-failure.ts';
+import { readVolume, writeVolume } from './storage-volume.ts';
+
+/**
+ * Statements whose effect the cluster keeps in its metadata. Live settings are the exception: see `applyLiveSettings`.
+ */
+type StoredStatement = Exclude<SqlEntryStatement, { readonly kind: 'setSettings' }>;
+
+/** Declared state that an observation reads besides the rows of the nodes. */
+export interface DeclaredToRead extends Pick<SqlAccess, 'volume'> {
+  /** Names of global variables. */
+  readonly variables?: readonly string[];
+}
+
+/** Reads and applies one entry of planner/world/by-sql/table.ts. */
+interface StatementHandler<S> {
+  /** Reads this entry's state. Absent if the login or the rows of the nodes already show that state. */
+  read?(session: SqlLogin, wanted: DeclaredToRead): Promise<Partial<ClusterRows>>;
+  /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
+  isDone(session: SqlLogin, access: SqlAccess, statement: S): boolean | Promise<boolean>;
+  send(sql: SqlConnection, access: SqlAccess, statement: S): Promise<unknown>;
+}
+
+const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler<S> } = {
+  setRootPassword: {
+    isDone: ({ root_open }) => !root_open,
+    send: async (sql, { password }) => password && setPassword(sql, password),
+  },
+  createUser: {
+    isDone: ({ user_missing }) => !user_missing,
+    send: async (sql, { user, password, volume }) =>
+      password && createDeployUser(sql, { user, password, isShared: volume !== undefined }),
+  },
+  setVolume: {
+    read: async ({ sql }, { volume }) => (volume === undefined ? {} : { volume: await readVolume(sql, volume) }),
+    async isDone({ sql }, { volume }) {
+      if (volume === undefined) return true;
+      const row = await readVolume(sql, volume);
+      if (row !== null && row.location !== volume.location)
+        throw sqlConflictError(`the storage volume ${row.name} is at ${row.location}`);
+      return row?.current === true && row.is_default;
+    },
+    send: async (sql, { volume }) => volume && writeVolume(sql, volume),
+  },
+  setLocation: {
+    async isDone({ sql }, _, statement) {
+      const row = parseBackendRows(await sql.query('SHOW BACKENDS')).find(one => isBackendAt(one, statement));
+      if (row === undefined)
+        throw sqlConflictError(`the BE ${hostPort(statement.host, statement.port)} is not registered`);
+      return row.location === statement.location;
+    },
+    send: (sql, _, statement) => sql.query(nodeStatementText(statement)),
+  },
+  setVariables: {
+    async read({ sql }, { variables: names = [] }) {
+      if (names.length === 0) return {};
+      return {
+        variables: Object.fromEntries([...(await readGlobalVariables(sql))].filter(([name]) => names.includes(name))),
+      };
+    },
+    async isDone({ sql }, _, { values }) {
+      const found = await readGlobalVariables(sql);
+      return Object.entries(values).every(([name, value]) => variableHasValue(name, found.get(name), value));
+    },
+    send: (sql, _, statement) => setGlobalVariables(sql, statement),
+  },
+};
+
+export const isStoredStatement = (statement: { readonly kind: string }): statement is StoredStatement =>
+  statement.kind in HANDLERS;
+
+export const statementHandlerOf = ({ kind }: StoredStatement): StatementHandler<StoredStatement> => HANDLERS[kind];
+
+/** Reads the state of all entries. An entry whose statement fails is left out. */
+export async function readDeclaredState(session: SqlLogin, wanted: DeclaredToRead): Promise<Partial<ClusterRows>> {
+  const found = {};
+  for (const side of Object.values(HANDLERS)) {
+    try {
+      Object.assign(found, await side.read?.(session, wanted));
+    } catch (error) {
+      if (!(error instanceof SqlFailure)) throw error;
+    }
+  }
+  return found;
+}

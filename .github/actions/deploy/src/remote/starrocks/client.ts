@@ -1,0 +1,259 @@
+import type { Duplex, Readable } from 'node:stream';
+import { type Connection, createConnection, type Query } from 'mysql2';
+import { withDeadline } from '../../base/deadline.ts';
+import { redactText } from '../../base/safe-text/redact.ts';
+import { type SqlRow, unreadableAnswerError } from './rows.ts';
+import { classifySqlError, SqlFailure } from './sql-failure.ts';
+
+export interface SqlCredentials {
+  readonly user: string;
+  /** null if the user has no password. */
+  readonly password: string | null;
+  /** Time limit of the login and of each statement, in milliseconds. */
+  readonly queryTimeoutMs: number;
+  /** `tls` for an FE that refuses plain text. */
+  readonly transport?: 'plain' | 'tls';
+}
+
+/** A logged-in connection to one FE. */
+export interface SqlConnection {
+  /**
+   * Returns the rows as text, with the columns in their order; no rows for a statement that has none.
+   * @throws SqlFailure; a connection that timed out or was cut stays closed
+   */
+  query(sql: string): Promise<SqlRow[]>;
+  /** A statement that is still waiting for its answer fails. */
+  close(): void;
+}
+
+/** A connection that also takes any statement that a user types, and streams its rows. */
+export interface InteractiveSqlConnection extends SqlConnection {
+  /** For KILL QUERY on the same FE. */
+  readonly id: number;
+  readonly isClosed: () => boolean;
+  /** @throws StatementError, SqlFailure */
+  answer(sql: string): Promise<StatementResult>;
+}
+
+/** The user that an error names, and the secrets that it must not contain. */
+interface ErrorContext {
+  readonly user: string;
+  readonly secrets: readonly string[];
+}
+
+/** Only errors of the server carry a sqlMessage; all others happened on the way there. */
+function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure {
+  const message = redactText(error.message, secrets);
+  return 'sqlMessage' in error
+    ? new SqlFailure(classifySqlError(error.message), `StarRocks answers: ${message}`, user)
+    : new SqlFailure('closed', `The connection to the FE ended: ${message}`);
+}
+
+/** Reads every value as text: types would round large ids and shift times into the runner's time zone. */
+const asText = (field: { string(): string | null }): string => field.string() ?? 'NULL';
+
+function queryRows(connection: Connection, sql: string, asker: ErrorContext): Promise<SqlRow[]> {
+  return new Promise((resolve, reject) => {
+    let isShort = false;
+    const query = connection.query({ sql, rowsAsArray: true, typeCast: asText }, (error, rows, fields) => {
+      if (isShort || error?.message.startsWith(SHORT_ROW_MESSAGE)) {
+        // mysql2 may have lost its place in the answer.
+        connection.destroy();
+        return reject(
+          unreadableAnswerError(redactText(sql, asker.secrets), 'has a row with fewer values than columns'),
+        );
+      }
+      if (error !== null) return reject(toSqlFailure(error, asker));
+      if (!Array.isArray(rows) || !Array.isArray(fields)) return resolve([]);
+      const names = fields.map(field => field.name);
+      const values = rows as unknown as readonly (readonly string[])[];
+      resolve(values.map(row => Object.fromEntries(names.map((name, at) => [name, row[at] ?? 'NULL']))));
+    });
+    onShortRow(query, () => {
+      isShort = true;
+    });
+  });
+}
+
+/** mysql2's error message if a row ends before its last column and no packet follows. */
+const SHORT_ROW_MESSAGE = 'Should not reach here';
+
+interface Packet {
+  readonly offset: number;
+  readonly end: number;
+}
+type Next = ((this: unknown, packet: Packet, connection: unknown) => Next) | null;
+
+/** Where a row ends before its last column, mysql2 reads the missing values from the packet behind it. */
+function onShortRow(query: Query, found: () => void): void {
+  const reader = query as unknown as { row: NonNullable<Next> };
+  const { row } = reader;
+  reader.row = function checked(packet, own) {
+    const next = row.call(query, packet, own);
+    if (packet.offset > packet.end) found();
+    return next === row ? checked : next;
+  };
+}
+
+/**
+ * Logs in over a stream to an FE's query_port. Uses the text protocol only, because StarRocks refuses prepared
+ * statements other than SELECT. No error contains the password.
+ * @throws SqlFailure
+ */
+export async function logInOverStream(
+  stream: Duplex,
+  { user, password, queryTimeoutMs, transport = 'plain' }: SqlCredentials,
+): Promise<InteractiveSqlConnection> {
+  const secrets = password === null ? [] : [password];
+  const asker = { user, secrets };
+  const connection = createConnection({
+    stream,
+    user,
+    ...(password === null ? {} : { password }),
+    // SSH has proved which machine this is, and the certificates of FEs are often self-signed.
+    ...(transport === 'tls' && { ssl: { rejectUnauthorized: false } }),
+    connectTimeout: 0,
+    dateStrings: true,
+    // No statement is prepared. By default, each connection would spend a millisecond on making room for 16,000.
+    maxPreparedStatements: 1,
+  });
+  const closed = new AbortController();
+  const close = () => {
+    connection.destroy();
+    // mysql2 only half-closes the stream, so an FE that hangs would keep the channel for ever.
+    stream.destroy();
+    // mysql2 never settles the pending query, whose timer would keep the process alive.
+    closed.abort();
+  };
+  // A channel may end without closing, and mysql2 would wait for its answer for ever.
+  stream.once('end', () => stream.destroy());
+  // Without this handler, an error at any time in the life of the connection would end the process.
+  connection.on('error', () => undefined);
+  const limited = <T>(work: Promise<T>, what: string): Promise<T> =>
+    withDeadline(work, {
+      ms: queryTimeoutMs,
+      late: () => {
+        close();
+        return new SqlFailure('timeout', `The FE did not answer ${what} within ${queryTimeoutMs / 1000} s.`);
+      },
+      stops: [[closed.signal, () => new SqlFailure('closed', `This run closed the connection before ${what}.`)]],
+    });
+  try {
+    await limited(waitForLogin(connection, asker), 'the login');
+  } catch (error) {
+    close();
+    throw error;
+  }
+  const name = (sql: string) => redactText(sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : sql, secrets);
+  return {
+    id: connection.threadId ?? 0,
+    isClosed: () => stream.destroyed || stream.readableEnded,
+    query: sql => limited(queryRows(connection, sql, asker), name(sql)),
+    answer: sql => streamStatement({ connection, stream }, sql, onShortRow),
+    close,
+  };
+}
+
+/**
+ * Logs in, with TLS if the FE refuses plain text (`ssl_force_secure_transport`), which it says before it looks at the
+ * password.
+ * @param connect opens a new stream to the FE's query_port
+ * @throws SqlFailure, or the error of `connect`
+ */
+export async function connectSql(
+  connect: () => Promise<Duplex>,
+  credentials: SqlCredentials,
+): Promise<InteractiveSqlConnection> {
+  try {
+    return await logInOverStream(await connect(), credentials);
+  } catch (error) {
+    if (!(error instanceof SqlFailure) || error.fault !== 'plain-text') throw error;
+    return logInOverStream(await connect(), { ...credentials, transport: 'tls' });
+  }
+}
+
+function waitForLogin(connection: Connection, asker: ErrorContext): Promise<void> {
+  return new Promise((resolve, reject) => {
+    connection.once('connect', () => resolve());
+    connection.once('error', error => reject(toSqlFailure(error, asker)));
+  });
+}
+
+/** A value as text; null for NULL. */
+export type SqlValue = string | null;
+
+/** The result of a statement that the user has typed. */
+export interface StatementResult {
+  /** null for a statement without rows, such as DROP TABLE. */
+  readonly columns: readonly string[] | null;
+  /** Rows that the statement has changed. */
+  readonly affected: number;
+  /** Streamed: rows arrive only as fast as the caller reads them. @throws StatementError, SqlFailure */
+  readonly rows: AsyncIterable<readonly SqlValue[]>;
+}
+
+/** StarRocks refuses a statement, in its own words. */
+export class StatementError extends Error {
+  constructor(number: number, state: string, message: string) {
+    super(`ERROR ${number} (${state}): ${message}`);
+    this.name = 'StatementError';
+  }
+}
+
+interface ServerError extends Error {
+  readonly errno?: number;
+  readonly sqlState?: string;
+  readonly sqlMessage?: string;
+}
+
+const toStatementError = (error: ServerError): Error =>
+  error.sqlMessage === undefined
+    ? new SqlFailure('closed', `The connection to the FE ended: ${error.message}`)
+    : new StatementError(error.errno ?? 1064, error.sqlState ?? 'HY000', error.sqlMessage);
+
+/**
+ * Sends a statement that the user has typed, without a time limit.
+ * @param watch calls back when a row ends before its last column
+ * @throws StatementError, SqlFailure if the connection ends
+ */
+function streamStatement(
+  { connection, stream }: { readonly connection: Connection; readonly stream: Duplex },
+  sql: string,
+  watch: (query: Query, found: () => void) => void,
+): Promise<StatementResult> {
+  return new Promise((resolve, reject) => {
+    const query = connection.query({
+      sql,
+      rowsAsArray: true,
+      // Types would round large ids and shift times into the runner's time zone.
+      typeCast: (field: { string(): SqlValue }) => field.string(),
+    });
+    // An error may still come when nobody reads the rows any more.
+    query.on('error', () => undefined);
+    const rows = query.stream({ highWaterMark: 1000 });
+    // mysql2 does not notify a streaming query when its connection ends.
+    const lost = () => rows.destroy(new Error('it was closed'));
+    stream.once('close', lost);
+    query.once('end', () => stream.off('close', lost));
+    watch(query, () => {
+      connection.destroy();
+      rows.destroy(new Error('a row has fewer values than columns'));
+    });
+    rows.once('error', error => reject(toStatementError(error)));
+    rows.once('fields', (fields?: readonly { readonly name: string }[]) => {
+      if (fields !== undefined)
+        resolve({ columns: fields.map(({ name }) => name), affected: 0, rows: withStatementErrors(rows) });
+      else rows.once('data', ({ affectedRows }) => resolve({ columns: null, affected: affectedRows, rows: noRows() }));
+    });
+  });
+}
+
+async function* withStatementErrors(rows: Readable): AsyncGenerator<readonly SqlValue[]> {
+  try {
+    yield* rows;
+  } catch (error) {
+    throw toStatementError(error as Error);
+  }
+}
+
+async function* noRows(): AsyncGenerator<never> {}

@@ -1,0 +1,294 @@
+import type { Duplex } from 'node:stream';
+import { hostPort } from '#compiler/contract/address.ts';
+import type { ToolKind } from '#compiler/contract/cluster-json.ts';
+import { withDeadline } from '../../base/deadline.ts';
+import { DeployError } from '../../base/error.ts';
+import { majority } from '../../planner/world/gates.ts';
+import { timedOutAnswer } from '../../planner/world/liveness.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import { isVoter, leaderRow } from '../../planner/world/rows.ts';
+import { type ClusterRows, type Known, known, unknown } from '../../planner/world/world.ts';
+import { isPortClosed } from '../ssh/closed-port.ts';
+import { type DeclaredToRead, readDeclaredState } from './by-sql.ts';
+import type { SqlConnection } from './client.ts';
+import { checkDeployRights } from './deploy-user.ts';
+import { httpGet } from './http-get.ts';
+import { isPasswordError, logInToFe, type SqlAccess, type SqlAccount } from './login.ts';
+import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { parseTabletCounts, type TabletCounts } from './replicas.ts';
+import { parseFrontendRows } from './rows.ts';
+import { errorClause, SqlFailure } from './sql-failure.ts';
+import { parseMembersInUtc, SESSION_IN_UTC, withTabletReportTimes } from './time-zones.ts';
+
+/** A machine, with a function that opens streams through its SSH connection. */
+export interface MachineRoute {
+  readonly address: string;
+  /** Its clock minus the runner's, in milliseconds. */
+  readonly clock_skew_ms: number;
+  /** @throws if the port is closed or the connection does not forward */
+  readonly forward: (host: string, port: number) => Promise<Duplex>;
+}
+
+export interface NodeQueryOptions extends SqlAccount, DeclaredToRead {
+  /** Time limit for all requests to one node together, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+export interface FeQueryOptions extends NodeQueryOptions {
+  readonly query_port: number;
+}
+
+/**
+ * Reads the leader's rows through the first FE that returns them, if most followers have that leader. Asks one FE after
+ * the other, each within the limit, because SHOW hangs on an FE that has lost its leader.
+ * @returns unknown, with the reason of each FE, if none returns rows
+ * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING or E_SQL_PRIVILEGE if the user is the reason
+ */
+export async function observeCluster(
+  ask: readonly MachineRoute[],
+  { query_port, ...options }: FeQueryOptions,
+): Promise<Known<ClusterRows>> {
+  const reasons: string[] = [];
+  let leaderless: ClusterRows | null = null;
+  let refused: unknown = null;
+  for (const fe of ask) {
+    try {
+      const found = await withNodeStreams(fe, query_port, options, connect => readClusterRows(fe, connect, options));
+      const rows = await confirmLeader(found, ask, { query_port, ...options });
+      if (rows.leader !== null) return known(rows);
+      leaderless ??= rows;
+      reasons.push(`${fe.address}: none of its rows says LEADER`);
+    } catch (error) {
+      if (isPasswordError(error) || (error instanceof SqlFailure && error.fault === 'no-privilege')) refused ??= error;
+      reasons.push(`${fe.address}: ${errorClause(error)}`);
+    }
+  }
+  // 3.3.0 to 3.3.3 never show the role LEADER, but their rows come from the leader too.
+  if (leaderless !== null) return known(leaderless);
+  if (refused !== null) throw refused;
+  return unknown(
+    reasons.length === 0 ? 'no FE could be asked' : `no FE returned the leader's rows (${reasons.join('; ')})`,
+  );
+}
+
+/**
+ * Asks the other followers for their leader. A leader that is cut off from them still shows itself as the leader and
+ * every node as alive, until a write fails after 10 s or more (bdbje_replica_ack_timeout_second). A restart in that
+ * time could take the majority from the new leader.
+ * @returns the rows, with each FE marked as not alive that answers but names another leader or none
+ * @throws SqlFailure if no majority is left without these FEs
+ */
+async function confirmLeader(
+  rows: ClusterRows,
+  ask: readonly MachineRoute[],
+  { query_port, ...options }: FeQueryOptions,
+): Promise<ClusterRows> {
+  const voters = rows.frontends.filter(isVoter);
+  const others = ask.filter(({ address }) => address !== rows.asked && voters.some(({ host }) => host === address));
+  const strays = (
+    await Promise.all(
+      others.map(async fe => ((await disputesLeader(fe, rows.leader, query_port, options)) ? [fe.address] : [])),
+    )
+  ).flat();
+  if (strays.length > 0 && voters.length - strays.length < majority(voters.length)) {
+    throw new SqlFailure('no-leader', `${strays.join(' and ')} did not confirm the leader that it shows`);
+  }
+  const err_msg = 'it answers, but did not confirm this leader';
+  return {
+    ...rows,
+    frontends: rows.frontends.map(row => (strays.includes(row.host) ? { ...row, alive: false, err_msg } : row)),
+  };
+}
+
+/**
+ * Returns true if the FE accepts a login, but does not show this leader in time. An FE that accepts no login does not
+ * count, because it may be starting.
+ */
+async function disputesLeader(
+  fe: MachineRoute,
+  leader: string | null,
+  port: number,
+  options: NodeQueryOptions,
+): Promise<boolean> {
+  let answers = false;
+  const look = async (connect: Connect) => {
+    const { sql } = await logInToFe({ connect, ...options });
+    answers = true;
+    const frontends = parseFrontendRows(await sql.query('SHOW FRONTENDS'));
+    return frontends.length === 0 || leaderOf(frontends) !== leader;
+  };
+  return withNodeStreams(fe, port, options, look).catch(() => answers);
+}
+
+const leaderOf = (frontends: ClusterRows['frontends']): string | null => leaderRow(frontends)?.host ?? null;
+
+/** A healthy BE or monitoring tool answers a GET of this path with 200, and a BE also with `OK`. */
+const HEALTH_PATHS = {
+  be: '/api/health',
+  prometheus: '/-/ready',
+  alertmanager: '/-/ready',
+  grafana: '/api/health',
+} as const;
+
+/**
+ * Checks whether a node itself answers. FE, and the proxies in front of them: `SELECT 1`. All others: a GET of
+ * `HEALTH_PATHS`. A closed port gives false; silence within the limit, or a machine that cannot be reached, gives
+ * unknown. Says nothing about quorum: an FE that lost its leader still answers (seen).
+ */
+export async function probeNode(
+  kind: 'fe' | ToolKind | keyof typeof HEALTH_PATHS,
+  ask: MachineRoute,
+  port: number,
+  options: NodeQueryOptions,
+): Promise<Known<boolean>> {
+  try {
+    return known(
+      await withNodeStreams(ask, port, options, connect =>
+        kind in HEALTH_PATHS
+          ? answersHttp(connect, kind as keyof typeof HEALTH_PATHS, { host: ask.address, port })
+          : answersSql(connect, options),
+      ),
+    );
+  } catch (error) {
+    if (error instanceof SshRouteError) return unknown(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
+    if (error instanceof SqlFailure && error.fault === 'timeout') return timedOutAnswer(options.timeoutMs);
+    return known(false);
+  }
+}
+
+/** Returns the access to one FE for long work: the time limit holds for each statement, and not for all together. */
+export function sqlAccessTo({ address, forward }: MachineRoute, options: FeQueryOptions): SqlAccess {
+  const { query_port, user, password, timeoutMs, volume } = options;
+  const connect = () =>
+    forward(address, query_port).catch(error => {
+      if (error instanceof DeployError || isPortClosed(error)) throw error;
+      throw new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${error}`);
+    });
+  return { connect, user, password, timeoutMs, volume };
+}
+
+/** Runs `work` over a new connection to one FE. @throws also if the FE does not answer everything within the limit */
+export const withFeConnection = <T>(
+  ask: MachineRoute,
+  { query_port, ...options }: FeQueryOptions,
+  work: (sql: SqlConnection) => Promise<T>,
+): Promise<T> =>
+  withNodeStreams(ask, query_port, options, async connect => work((await logInToFe({ connect, ...options })).sql));
+
+/** Like `withFeConnection`, but returns null instead of an error. */
+export const queryFeOrNull = <T>(
+  ask: MachineRoute,
+  options: FeQueryOptions,
+  work: (sql: SqlConnection) => Promise<T>,
+): Promise<T | null> => withFeConnection(ask, options, work).catch(() => null);
+
+/** Like `withFeConnection`, but returns the reason instead of an error. */
+export const queryFeOrUnknown = <T>(
+  ask: MachineRoute,
+  options: FeQueryOptions,
+  work: (sql: SqlConnection) => Promise<T>,
+): Promise<Known<T>> => withFeConnection(ask, options, work).then(known, error => unknown(errorClause(error)));
+
+/** The SSH connection itself failed, so the state of the node is unknown. */
+class SshRouteError extends Error {}
+
+type Connect = () => Promise<Duplex>;
+
+/** Runs `look` within the time limit, and then closes all streams that it opened, even one that opens later. */
+export async function withNodeStreams<T>(
+  { address, forward }: MachineRoute,
+  port: number,
+  { timeoutMs }: Pick<NodeQueryOptions, 'timeoutMs'>,
+  look: (connect: Connect) => Promise<T>,
+): Promise<T> {
+  const streams: Duplex[] = [];
+  let over = false;
+  const connect = async () => {
+    const stream = await forward(address, port).catch(error => {
+      throw isPortClosed(error)
+        ? new SqlFailure('closed', `${hostPort(address, port)} is closed`)
+        : new SshRouteError(errorClause(error));
+    });
+    // Without this handler, a stream that breaks while it is not read would end the process.
+    stream.on('error', () => undefined);
+    if (over) stream.destroy();
+    streams.push(stream);
+    return stream;
+  };
+  const late = () => new SqlFailure('timeout', `no answer within ${timeoutMs / 1000} s`);
+  try {
+    return await withDeadline(look(connect), { ms: timeoutMs, late });
+  } finally {
+    over = true;
+    for (const stream of streams) stream.destroy();
+  }
+}
+
+async function readClusterRows(
+  { address: asked, clock_skew_ms }: MachineRoute,
+  connect: Connect,
+  options: NodeQueryOptions,
+): Promise<ClusterRows> {
+  const session = await logInToFe({ connect, ...options });
+  const { sql, root_open, user_missing } = session;
+  if (options.user !== ROOT_USER && !user_missing) await checkDeployRights(sql, options.user);
+  await sql.query(SESSION_IN_UTC);
+  const fes = await sql.query('SHOW FRONTENDS');
+  // During an election the answer may be empty instead of an error (seen).
+  if (fes.length === 0) throw new SqlFailure('no-leader', 'SHOW FRONTENDS returned no rows');
+  const bes = await sql.query('SHOW BACKENDS');
+  const cns = await sql.query('SHOW COMPUTE NODES');
+  const now = Date.now() + clock_skew_ms;
+  const { frontends, ...others } = parseMembersInUtc(fes, bes, cns, now);
+  const backends = [...withTabletReportTimes(others.backends, now), ...others.compute_nodes];
+  const leader = leaderOf(frontends);
+  const totals = await readTabletCounts(sql, asked === leader, options);
+  return {
+    asked,
+    leader,
+    frontends,
+    backends,
+    ...totals,
+    root_open,
+    user_missing,
+    ...(await readDeclaredState(session, options)),
+  };
+}
+
+/** Each total is null if the user lacks the privilege OPERATE, which SHOW FRONTENDS does not need. */
+async function readTabletCounts(
+  sql: SqlConnection,
+  isLeader: boolean,
+  { timeoutMs }: NodeQueryOptions,
+): Promise<TabletCounts> {
+  const look = async () => {
+    // The FE that is asked answers SHOW PROC itself, and a follower may lag.
+    if (!isLeader) await sql.query(FORWARD_TO_LEADER);
+    return parseTabletCounts(await sql.query("SHOW PROC '/statistic'"));
+  };
+  // This statement walks over every tablet: if it is slow, the rows that are already here must not be lost.
+  const late = () => new SqlFailure('timeout', 'slow');
+  return withDeadline(look(), { ms: timeoutMs / 4, late }).catch(() => parseTabletCounts([]));
+}
+
+async function answersSql(connect: Connect, options: NodeQueryOptions): Promise<boolean> {
+  try {
+    const { sql } = await logInToFe({ connect, ...options });
+    return (await sql.query('SELECT 1')).length === 1;
+  } catch (error) {
+    // An FE that refuses a password is up.
+    if (isPasswordError(error)) return true;
+    throw error;
+  }
+}
+
+const HEALTH_BYTES = 64 * 1024;
+
+async function answersHttp(
+  connect: Connect,
+  kind: keyof typeof HEALTH_PATHS,
+  place: { readonly host: string; readonly port: number },
+): Promise<boolean> {
+  const { status, body } = await httpGet(await connect(), { ...place, path: HEALTH_PATHS[kind] }, HEALTH_BYTES);
+  return status === 200 && (kind !== 'be' || /"status"\s*:\s*"OK"/i.test(body));
+}

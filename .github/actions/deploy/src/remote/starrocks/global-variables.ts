@@ -1,0 +1,102 @@
+import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
+import { VARIABLES_SET_AT_FOUNDING } from '#compiler/releases/known-settings.ts';
+import { DeployError } from '../../base/error.ts';
+import { type SetVariablesStatement, variableHasValue } from '../../planner/world/by-sql/variables.ts';
+import type { GlobalVariable } from '../../planner/world/world.ts';
+import type { SqlConnection } from './client.ts';
+import { sqlLiteral, sqlName } from './quoting.ts';
+import type { SqlRow } from './rows.ts';
+import { isTransientFault, SqlFailure, starrocksMessageClause } from './sql-failure.ts';
+
+/** Without it, SHOW leaves out variables that SET takes, such as exec_mem_limit. */
+export const SHOW_HIDDEN_VARIABLES = 'SET enable_show_all_variables = true';
+export const SHOW_GLOBAL_VARIABLES = 'SHOW GLOBAL VARIABLES';
+/** Only this shows the defaults. Its values are those of the session, which sets some for itself. */
+export const SHOW_VERBOSE_VARIABLES = 'SHOW VERBOSE VARIABLES';
+
+/**
+ * Returns true if a global value is the default, by its row of SHOW VERBOSE VARIABLES. Comparing texts is not enough:
+ * the default of sql_mode is shown as a number, and its value as a list of words.
+ */
+export const isVariableDefault = ({ Value, Default_value, Is_changed }: SqlRow, value: string): boolean =>
+  value === Default_value || (value === Value && Is_changed === '0');
+
+/** Parses the answers to SHOW GLOBAL and SHOW VERBOSE VARIABLES. @returns variables by their names in lower case */
+export function parseGlobalVariables(
+  global: readonly SqlRow[],
+  session: readonly SqlRow[],
+): ReadonlyMap<string, GlobalVariable> {
+  const defaults = new Map(session.map(row => [row['Variable_name'], row]));
+  return new Map(
+    global.map(({ Variable_name: name = '', Value: value = '' }) => {
+      const founded = VARIABLES_SET_AT_FOUNDING.get(name);
+      const isDefault = founded === undefined ? isVariableDefault(defaults.get(name) ?? {}, value) : value === founded;
+      return [name.toLowerCase(), { value, isDefault }];
+    }),
+  );
+}
+
+export async function readGlobalVariables(sql: SqlConnection): Promise<ReadonlyMap<string, GlobalVariable>> {
+  await sql.query(SHOW_HIDDEN_VARIABLES);
+  return parseGlobalVariables(await sql.query(SHOW_GLOBAL_VARIABLES), await sql.query(SHOW_VERBOSE_VARIABLES));
+}
+
+/** @param value null for the default */
+export function setGlobalStatement(name: string, value: string | null): string {
+  const wanted = value ?? VARIABLES_SET_AT_FOUNDING.get(name);
+  return `SET GLOBAL ${sqlName(name)} = ${wanted === undefined ? 'DEFAULT' : sqlLiteral(wanted)}`;
+}
+
+/**
+ * Sets global variables and reads them back: all, or none. One statement for all of them may end halfway (seen).
+ * @throws DeployError E_VARIABLE
+ */
+export async function setGlobalVariables(sql: SqlConnection, { values }: SetVariablesStatement): Promise<void> {
+  const before = await readGlobalVariables(sql);
+  const unknown = Object.keys(values).find(name => !before.has(name));
+  if (unknown !== undefined) throw unknownVariableError(unknown, [...before.keys()]);
+  const changed: string[] = [];
+  try {
+    for (const [name, value] of Object.entries(values)) {
+      await setGlobal(sql, name, value);
+      changed.push(name);
+    }
+    const after = await readGlobalVariables(sql);
+    const [name, value] =
+      Object.entries(values).find(([one, wanted]) => !variableHasValue(one, after.get(one), wanted)) ?? [];
+    if (name !== undefined) throw shownDifferentlyError(name, value ?? 'DEFAULT', after.get(name)?.value ?? '');
+  } catch (error) {
+    // A failed connection says nothing about the values, and the caller tries again.
+    if (error instanceof SqlFailure) throw error;
+    for (const name of changed) await sql.query(setGlobalStatement(name, before.get(name)?.value ?? null));
+    throw error;
+  }
+}
+
+async function setGlobal(sql: SqlConnection, name: string, value: string | null): Promise<void> {
+  try {
+    await sql.query(setGlobalStatement(name, value));
+  } catch (error) {
+    if (!(error instanceof SqlFailure) || isTransientFault(error.fault) || error.fault === 'no-privilege') throw error;
+    const why = starrocksMessageClause(error.message).replace('Getting analyzing error. Detail message: ', '');
+    throw variableError(
+      `StarRocks refuses ${name} = ${value ?? 'DEFAULT'}: ${why}.`,
+      'Write another value into cluster.yaml.',
+    );
+  }
+}
+
+function unknownVariableError(name: string, names: readonly string[]): DeployError {
+  const near = nearestMatch(name, names);
+  const hint = near === undefined ? 'Take the line out of cluster.yaml.' : `Did you mean \`${near}\`?`;
+  return variableError(`This release of StarRocks shows no variable ${name}.`, hint);
+}
+
+const shownDifferentlyError = (name: string, value: string, shown: string): DeployError =>
+  variableError(
+    `StarRocks shows ${name} = ${value} as ${shown}, so every deploy would find a difference.`,
+    `Write \`${name}: ${/^\w+$/.test(shown) ? shown : JSON.stringify(shown)}\` into cluster.yaml.`,
+  );
+
+const variableError = (message: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_VARIABLE', message: `${message} All variables have their old values.`, hint });

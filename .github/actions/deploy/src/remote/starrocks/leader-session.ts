@@ -1,0 +1,211 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { hostPort } from '#compiler/contract/address.ts';
+import { withDeadline } from '../../base/deadline.ts';
+import { DeployError } from '../../base/error.ts';
+import { connectSql, type InteractiveSqlConnection, type StatementResult } from './client.ts';
+import { type MachineRoute, observeCluster } from './cluster-state.ts';
+import type { SqlAccount } from './login.ts';
+import { connectToAny, RETRY_AGAIN, withRetries } from './retry.ts';
+import { errorClause, isTransientFailure, SqlFailure } from './sql-failure.ts';
+import { SqlSession } from './sql-session.ts';
+
+/** The FEs of a cluster, and how a command in a terminal reaches their machines. */
+export interface FeRoutes {
+  readonly addresses: readonly string[];
+  readonly query_port: number;
+  /** @throws DeployError if the machine cannot be reached */
+  readonly to: (address: string) => Promise<MachineRoute>;
+}
+
+export interface LeaderSessionOptions extends SqlAccount {
+  readonly ways: FeRoutes;
+  /** Time limit of a login and of each look for the leader, in milliseconds. */
+  readonly timeoutMs: number;
+  /** How long to wait for an election, in milliseconds. */
+  readonly patienceMs: number;
+  /** If no FE leads in time, connect to any FE instead of failing: it still shows what it remembers. */
+  readonly takesAny: boolean;
+  readonly say: (text: string) => void;
+}
+
+interface FeConnection {
+  readonly sql: InteractiveSqlConnection;
+  readonly ask: MachineRoute;
+}
+
+/** How long to wait for the other machines after the first is reached, because their FEs confirm the leader. */
+const OTHER_MACHINES_WAIT_MS = 1000;
+const PAUSE_MS = 1000;
+/** How long StarRocks may take to end a statement. */
+const CANCEL_MS = 5000;
+
+/** Matches statements that change only the session. Each new connection gets them again. */
+const SESSION_SETTING = /^\s*(use\b|set\s+(?!global\b|persist\b|password\b|property\b|default\b|@@global))/i;
+
+/** The session of the `sql` command. It connects to the leader, and finds the new one if its connection ends. */
+export class LeaderSession {
+  readonly #options: LeaderSessionOptions;
+  readonly #session = new SqlSession({
+    logIn: () => this.#logInToLeader(),
+    // A mistyped statement must not cost the session. A connection that has ended is replaced before the next statement.
+    disconnectsAfter: () => false,
+  });
+  readonly #settings: string[] = [];
+  #fe: MachineRoute | null = null;
+
+  constructor(options: LeaderSessionOptions) {
+    this.#options = options;
+  }
+
+  /** Address of the FE; null before the first login. */
+  get address(): string | null {
+    return this.#fe?.address ?? null;
+  }
+
+  get user(): string {
+    return this.#options.user;
+  }
+
+  /** Logs in unless that is done. @throws DeployError */
+  connect(): Promise<InteractiveSqlConnection> {
+    if (this.#session.connection?.isClosed() === true) this.#session.disconnect();
+    return this.#session.connect();
+  }
+
+  /** @throws StatementError in StarRocks' words, or DeployError */
+  async run(statement: string): Promise<StatementResult> {
+    await this.connect();
+    const answer = await this.#session.once(sql => sql.answer(statement));
+    if (SESSION_SETTING.test(statement)) this.#settings.push(statement);
+    return answer;
+  }
+
+  /** Kills the running statement. Closes the connection if StarRocks does not end the statement in time. */
+  async cancel(isOver: Promise<unknown>): Promise<void> {
+    const sql = this.#session.connection;
+    if (sql === null || this.#fe === null) return;
+    const killed = this.#logIn(this.#fe)
+      .then(other => other.query(`KILL QUERY ${sql.id}`).finally(() => other.close()))
+      .then(() => isOver)
+      .then(() => true);
+    const done = await Promise.race([killed.catch(() => false), sleep(CANCEL_MS, false, { ref: false })]);
+    if (!done) sql.close();
+  }
+
+  close(): void {
+    this.#session.close();
+  }
+
+  async #logInToLeader(): Promise<InteractiveSqlConnection> {
+    const { sql, ask } = await this.#waitForLeader();
+    const isFirst = this.#fe === null;
+    this.#fe = ask;
+    // A setting may fail now, such as USE of a database that is gone. That must not lock the person out.
+    for (const setting of this.#settings) await sql.query(setting).catch(() => undefined);
+    if (!isFirst) this.#options.say(`Connected again, to ${ask.address}.`);
+    return sql;
+  }
+
+  #waitForLeader(): Promise<FeConnection> {
+    const { ways, takesAny, patienceMs, say } = this.#options;
+    let hasSaid = false;
+    return withRetries<FeConnection>(
+      { limitMs: patienceMs, pauseMs: PAUSE_MS, shouldRetry: () => false },
+      async isLate => {
+        const asks = await reachableFes(ways);
+        const rows = await this.#rows(asks);
+        if (rows === 'may not look') return this.#any(asks);
+        const opened = rows.leader === null ? rows.why : await this.#leader(rows.leader, asks);
+        if (typeof opened !== 'string') return opened;
+        if (isLate()) {
+          if (!takesAny) throw new SqlFailure('no-leader', `No FE leads: ${opened}.`);
+          const any = await this.#any(asks);
+          say(`No FE leads. ${any.ask.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
+          return any;
+        }
+        if (!hasSaid) say(`No FE leads now. Waiting for at most ${patienceMs / 1000} s …`);
+        hasSaid = true;
+        return RETRY_AGAIN;
+      },
+    );
+  }
+
+  /**
+   * Logs in to the leader.
+   * @returns the reason if it does not answer, which the other FEs may not have noticed yet
+   * @throws SqlFailure if it refuses the login
+   */
+  async #leader(address: string, asks: readonly MachineRoute[]): Promise<FeConnection | string> {
+    // The leader may be known only by a name, which the other machines can resolve.
+    const [asked] = asks;
+    const ask = asks.find(one => one.address === address) ?? (asked && { ...asked, address });
+    if (ask === undefined) return 'no FE was reached';
+    try {
+      return { ask, sql: await this.#logIn(ask) };
+    } catch (error) {
+      if (!(error instanceof DeployError) || (error instanceof SqlFailure && !isTransientFailure(error))) throw error;
+      return errorClause(error);
+    }
+  }
+
+  /** @throws DeployError if the password is wrong */
+  async #rows(asks: readonly MachineRoute[]): Promise<{ leader: string | null; why: string } | 'may not look'> {
+    const { ways, user, password, timeoutMs } = this.#options;
+    try {
+      const rows = await observeCluster(asks, { query_port: ways.query_port, user, password, timeoutMs });
+      return rows.known
+        ? { leader: rows.value.leader ?? rows.value.asked, why: '' }
+        : { leader: null, why: rows.reason };
+    } catch (error) {
+      if (error instanceof SqlFailure && error.fault === 'no-privilege') return 'may not look';
+      throw error;
+    }
+  }
+
+  #any(asks: readonly MachineRoute[]): Promise<FeConnection> {
+    return connectToAny(asks, async ask => ({ ask, sql: await this.#logIn(ask) }));
+  }
+
+  async #logIn(ask: MachineRoute): Promise<InteractiveSqlConnection> {
+    const { ways, user, password, timeoutMs } = this.#options;
+    const closed = (why: unknown) =>
+      new SqlFailure('closed', `${hostPort(ask.address, ways.query_port)} cannot be reached: ${why}.`);
+    const connect = () =>
+      withDeadline(ask.forward(ask.address, ways.query_port), { ms: timeoutMs, late: () => closed('no answer') }).catch(
+        error => {
+          // ssh2 has errors of its own for a closed port.
+          throw error instanceof DeployError ? error : closed(error instanceof Error ? error.message : error);
+        },
+      );
+    const log = (given: string | null) => connectSql(connect, { user, password: given, queryTimeoutMs: timeoutMs });
+    try {
+      return await log(password);
+    } catch (error) {
+      // The user may have no password yet.
+      if (!(error instanceof SqlFailure && error.fault === 'access-denied') || password === null) throw error;
+      return log(null).catch(() => {
+        throw error;
+      });
+    }
+  }
+}
+
+/** Returns the FEs whose machines answer soon after the first one. @throws DeployError if none is reached */
+export async function reachableFes({ addresses, to }: FeRoutes): Promise<readonly MachineRoute[]> {
+  const asks: MachineRoute[] = [];
+  const failures: DeployError[] = [];
+  const tries = addresses.map(address =>
+    to(address).then(
+      ask => void asks.push(ask),
+      error => {
+        if (!(error instanceof DeployError)) throw error;
+        failures.push(error);
+      },
+    ),
+  );
+  const all = Promise.all(tries);
+  const first = Promise.race(tries.map(one => one.then(() => (asks.length > 0 ? null : all))));
+  await Promise.race([all, first.then(() => sleep(OTHER_MACHINES_WAIT_MS, null, { ref: false }))]);
+  if (asks.length > 0 || failures[0] === undefined) return asks;
+  throw failures[0];
+}

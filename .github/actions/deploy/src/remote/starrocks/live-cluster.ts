@@ -1,0 +1,440 @@
+import { isNameAddress } from '#compiler/contract/address.ts';
+import type { BeService, ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
+import { DeployError } from '../../base/error.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import type { SetSettingsStatement } from '../../planner/world/by-sql/settings.ts';
+import { variablesToRead } from '../../planner/world/by-sql/variables.ts';
+import { allBackends, allFrontends, readOnlyView } from '../../planner/world/cluster-view.ts';
+import { runsReleaseAtLeast } from '../../planner/world/graceful-exit.ts';
+import { withDeclaredAddresses, withRegisteredAddress } from '../../planner/world/host-names.ts';
+import { isTool, nodeServicesOf, placementsOf } from '../../planner/world/placement.ts';
+import type { RunningSettings } from '../../planner/world/setting-drift.ts';
+import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
+import { markerOfOtherCluster } from '../../planner/world/strangers.ts';
+import type { UnhealthyTablet } from '../../planner/world/unhealthy-tablets.ts';
+import { isOwnVirtualIp, virtualIpOf } from '../../planner/world/virtual-ip.ts';
+import {
+  type ClusterRows,
+  type HighReplicaTable,
+  isBackendAt,
+  type Known,
+  known,
+  machineAt,
+  nodeAnswers,
+  nodeKey,
+  reachedMachines,
+  unknown,
+  type World,
+} from '../../planner/world/world.ts';
+import { isPortClosed } from '../ssh/closed-port.ts';
+import { applyStatement, handLeadershipOver } from './apply-statement.ts';
+import { type BlacklistKind, changeBlacklist, observeBlacklist } from './blacklist.ts';
+import type { SqlConnection } from './client.ts';
+import {
+  type FeQueryOptions,
+  type MachineRoute,
+  observeCluster,
+  probeNode,
+  queryFeOrNull,
+  queryFeOrUnknown,
+  sqlAccessTo,
+} from './cluster-state.ts';
+import { applyLiveSettings, applySettingsOnTrial, applySettingsToOneFe, type NodeHealth } from './live-settings.ts';
+import type { SqlAccess, SqlAccount } from './login.ts';
+import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { observeBeSettings, readMutableBeSettings, readMutableFeSettings, readSwitches } from './read-settings.ts';
+import { connectToAny } from './retry.ts';
+import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
+import { LoadWaiter, type OperationWatcher, readOpenLoads } from './running-loads.ts';
+import { checkStorage } from './storage-check.ts';
+import type { VolumeSettings } from './storage-volume.ts';
+import type { LowReplicaTables } from './survey-types.ts';
+import {
+  findLowReplicasByDefinition,
+  findLowReplicasByPartition,
+  observeScarceTablets,
+  observeWideTables,
+} from './table-replicas.ts';
+import { readCloneError, readUnhealthyTablets } from './unhealthy-tablets.ts';
+
+/** How a run reaches the nodes of the cluster. */
+interface ClusterRoutes {
+  /** Returns the route through this machine; undefined if the machine was not reached. */
+  ask(address: string): MachineRoute | undefined;
+  /** Returns the addresses of those names that this machine can resolve; undefined if it was not reached. */
+  lookUp(names: readonly string[], on: string): Promise<ReadonlyMap<string, string> | undefined>;
+}
+
+/** An address at which new clients connect. */
+export type ClientEndpoint = Pick<SqlAccess, 'connect'>;
+
+/** Number of nodes that are asked at the same time. */
+const PARALLEL_PROBES = 64;
+
+const TRIAL_POLL_MS = 500;
+
+/** The StarRocks cluster that runs on the machines: answers questions and carries out statements. */
+export class LiveCluster {
+  readonly #desired: ClusterJson;
+  readonly #ways: ClusterRoutes;
+  readonly #options: FeQueryOptions & { readonly http_port: number };
+  /** Every FE that has led during this run. */
+  readonly #led = new Set<string>();
+  /** Cache of the tables with more replicas than BEs that stay; null until an FE has listed them. */
+  #wide: readonly HighReplicaTable[] | null = null;
+  /** Addresses of names in the cluster's rows; null for a name that could not be resolved. */
+  readonly #names = new Map<string, string | null>();
+  readonly loadWaits = new LoadWaiter();
+
+  constructor(desired: ClusterJson, ways: ClusterRoutes, account: SqlAccount, volume: VolumeSettings | undefined) {
+    this.#desired = desired;
+    this.#ways = ways;
+    const { http_port, query_port } = desired.fe_ports;
+    this.#options = { ...account, http_port, query_port, timeoutMs: desired.timeouts.query * 1000, volume };
+  }
+
+  /** The FEs whose machines were reached. */
+  frontends(): MachineRoute[] {
+    return this.#desired.hosts.flatMap(({ address, fe }) => (fe === null ? [] : (this.#ways.ask(address) ?? [])));
+  }
+
+  /**
+   * Returns where clients connect: the virtual address once a machine holds it, or else each proxy that was reached.
+   */
+  proxies(machines: World['hosts']): ClientEndpoint[] {
+    const proxies = placementsOf(this.#desired.hosts).tools.flatMap(({ host, service: { kind, port } }) => {
+      const ask = kind === 'haproxy' ? this.#ways.ask(host.address) : undefined;
+      return ask === undefined ? [] : { ask, port };
+    });
+    const moving = virtualIpOf(this.#desired.hosts);
+    if (moving === null || ![...reachedMachines(machines).values()].some(one => isOwnVirtualIp(moving.address, one)))
+      return proxies.map(({ ask, port }) => ({ connect: () => ask.forward(ask.address, port) }));
+    // A client with one address has one try. Other machines are tried only because a reboot may have cut our route.
+    const connect = () =>
+      connectToAny(proxies, ({ ask }) => ask.forward(moving.address, moving.port), { isFinal: isPortClosed });
+    return proxies.length === 0 ? [] : [{ connect }];
+  }
+
+  /** Reads the leader's rows. Asks the FE first that answered last time. */
+  async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_variables'>): Promise<World['cluster']> {
+    const last = before.cluster.known ? before.cluster.value.asked : null;
+    const asks = this.frontends()
+      .filter(({ address }) => this.#mayAnswer(before.hosts, address, 'starrocks-fe'))
+      .toSorted((a, b) => Number(b.address === last) - Number(a.address === last));
+    const rows = await observeCluster(asks, { ...this.#options, variables: variablesToRead(this.#desired, before) });
+    if (!rows.known || rows.value.leader === null) return rows;
+    this.#led.add(rows.value.leader);
+    const all = { ...rows.value, led: [...this.#led], ...(await this.#namesIn(rows.value)) };
+    return known(withDeclaredAddresses(all, this.#desired.hosts));
+  }
+
+  /** Looks up the names of nodes that are registered otherwise than declared, on the machine of the FE that answered. */
+  async #namesIn({ asked, frontends, backends }: ClusterRows): Promise<Pick<ClusterRows, 'names'>> {
+    const declared = new Set(this.#desired.hosts.map(({ address }) => address));
+    const others = [...frontends, ...backends].map(row => row.host).filter(host => !declared.has(host));
+    const names = new Set(others.length === 0 ? [] : [...others, ...declared].filter(isNameAddress));
+    const fresh = [...names].filter(name => !this.#names.has(name));
+    const found = fresh.length === 0 ? undefined : await this.#ways.lookUp(fresh, asked);
+    if (found !== undefined) for (const name of fresh) this.#names.set(name, found.get(name) ?? null);
+    const resolved = [...names].flatMap(name => {
+      const address = this.#names.get(name) ?? null;
+      return address === null ? [] : [[name, address] as const];
+    });
+    return names.size === 0 ? {} : { names: Object.fromEntries(resolved) };
+  }
+
+  /**
+   * Adds the facts that need a statement for every table. These are expensive, so they are read only while a BE lacks
+   * some of its data, and once if a BE leaves.
+   */
+  async withTableFacts(cluster: World['cluster'], machines: World['hosts']): Promise<World['cluster']> {
+    if (!cluster.known) return cluster;
+    const { backends, leader, asked } = cluster.value;
+    const asks = this.frontends();
+    const ask = asks.find(({ address }) => address === leader) ?? asks.find(({ address }) => address === asked);
+    if (ask === undefined) return cluster;
+    const declared = this.#desired.hosts.flatMap(({ address: host, be }) =>
+      be.map(({ name, index, ports }) => ({ host, name, index, port: ports.heartbeat_service_port })),
+    );
+    const lacking = declared.flatMap(be => {
+      const isLost = machineAt(machines, be.host)?.be[be.name]?.lost !== undefined;
+      return isLost ? backends.filter(row => isBackendAt(row, be)).map(({ id }) => id) : [];
+    });
+    const scarce = lacking.length > 0 && { scarce_without: await observeScarceTablets(ask, lacking, this.#options) };
+    const stay = declared.filter(({ index }) => index !== 'cn');
+    const leaves = backends.some(
+      row => row.computes !== true && !row.system_decommissioned && !stay.some(be => isBackendAt(row, be)),
+    );
+    if (leaves) this.#wide ??= await observeWideTables(ask, stay.length, this.#options);
+    const wide = leaves && this.#wide !== null && { wide_tables: this.#wide };
+    const drains = backends.some(row => row.system_decommissioned && row.tablet_num > 0);
+    const clone_error = drains ? await this.cloneError(ask.address) : null;
+    return known({ ...cluster.value, ...scarce, ...wide, ...(clone_error !== null && { clone_error }) });
+  }
+
+  /** Asks each node on these machines whether it answers. */
+  async probeNodes(
+    hosts: readonly CompiledHost[],
+    machines: World['hosts'],
+    cluster: World['cluster'],
+  ): Promise<World['answers']> {
+    const gate = new Semaphore(PARALLEL_PROBES);
+    const found = hosts.flatMap(host => {
+      const ask = this.#ways.ask(host.address);
+      if (ask === undefined) return [];
+      const nodes = [
+        ...(host.fe === null ? [] : [{ name: host.fe.name, kind: 'fe' as const, port: host.fe.ports.query_port }]),
+        ...host.be.map(be => ({ name: be.name, kind: 'be' as const, port: httpPort(host, be, cluster) })),
+        ...(host.tools ?? []).filter(({ kind }) => kind !== 'keepalived'),
+      ];
+      return nodes.map(async ({ name, kind, port }) => {
+        const isThere = this.#mayAnswer(machines, host.address, name);
+        const answer = isThere ? await gate.run(() => probeNode(kind, ask, port, this.#options)) : known(false);
+        return [nodeKey(host.address, name), answer] as const;
+      });
+    });
+    return Object.fromEntries(await Promise.all(found));
+  }
+
+  /**
+   * Checks for each keepalived on these machines whether it can take the virtual address, and whether its machine
+   * reaches the cluster there. The second check fails in a network that lets no address move.
+   * @param machines as they are now
+   */
+  async probeKeepalived(hosts: readonly CompiledHost[], machines: World['hosts']): Promise<World['answers']> {
+    const found = placementsOf(hosts).tools.flatMap(({ host, service: { moving_address: address, port }, key }) => {
+      const [ask, machine] = [this.#ways.ask(host.address), machines[host.address]];
+      if (address === undefined || ask === undefined || machine?.known !== true) return [];
+      const answer = async (): Promise<Known<boolean>> =>
+        isOwnVirtualIp(address, machine.value)
+          ? probeNode('haproxy', { ...ask, address }, port, this.#options)
+          : known(false);
+      return answer().then(value => [key, value] as const);
+    });
+    return Object.fromEntries(await Promise.all(found));
+  }
+
+  /**
+   * Returns false if the machine has no such container: another program may listen there, accept a request and never
+   * answer. Also false for the nodes of another cluster, which would describe that cluster and get our password.
+   */
+  #mayAnswer(machines: World['hosts'], address: string, service: ServiceName): boolean {
+    const machine = machines[address];
+    if (machine?.known !== true) return true;
+    if (markerOfOtherCluster(machine.value, this.#desired) !== null) return false;
+    return [...machine.value.containers, ...machine.value.by_hand].some(container => container.service === service);
+  }
+
+  /**
+   * Reads the switches of every FE that answers, but only if another image runs than is declared, or if a version
+   * change is not complete.
+   */
+  async switches(machines: World['hosts']): Promise<World['switches']> {
+    const changing = this.#desired.hosts.some(host => {
+      const answer = machines[host.address];
+      if (answer?.known !== true) return false;
+      const { containers, fe } = answer.value;
+      const images = new Map<string, string>(nodeServicesOf(host).map(service => [service.name, service.image]));
+      const isOther = containers.some(({ service, image }) => !isTool(service) && images.get(service) !== image);
+      return fe.state.switches != null || fe.state.reads_newer === true || isOther;
+    });
+    if (!changing) return {};
+    const asks = this.frontends().filter(({ address }) => this.#mayAnswer(machines, address, 'starrocks-fe'));
+    const found = await Promise.all(
+      asks.map(async ask => [ask.address, await queryFeOrNull(ask, this.#options, readSwitches)] as const),
+    );
+    return Object.fromEntries(found.flatMap(([address, value]) => (value === null ? [] : [[address, value]])));
+  }
+
+  /** Counts the jobs of StarRocks that run now; none if the leader does not answer. */
+  async runningJobs(leader: string): Promise<RunningJobs> {
+    const ask = this.#ways.ask(leader);
+    return ask === undefined ? new Map() : observeRunningJobs(ask, this.#options);
+  }
+
+  /** Reads the blacklist of every FE that answers. */
+  async blacklists(world: World): Promise<Pick<World, 'blacklists' | 'blacklist_denied'>> {
+    const v = readOnlyView(this.#desired, world);
+    const computes = v.rows?.backends.some(row => row.computes === true) === true;
+    const answering = allFrontends(v).filter(node => node.answers === true);
+    const lists = await Promise.all(
+      answering.map(async node => {
+        const { address } = node.host;
+        const ask = this.#ways.ask(address);
+        const kinds: BlacklistKind[] =
+          computes && runsReleaseAtLeast(node, FIRST_RELEASE_WITH.computeNodeBlacklist) ? ['be', 'cn'] : ['be'];
+        return [
+          address,
+          ask === undefined ? unknown('not reached') : await observeBlacklist(ask, kinds, this.#options),
+        ] as const;
+      }),
+    );
+    const read = lists.flatMap(([address, list]) => (list === 'denied' ? [] : [[address, list] as const]));
+    return { blacklists: Object.fromEntries(read), ...(read.length < lists.length && { blacklist_denied: true }) };
+  }
+
+  /** Finds the tables with one or two replicas, whoever the user is. */
+  async lowReplicasByPartition({ asked }: ClusterRows): Promise<Known<readonly string[]>> {
+    const ask = this.#ways.ask(asked);
+    return ask === undefined ? unknown('no FE answers') : findLowReplicasByPartition(ask, this.#options);
+  }
+
+  unhealthyTablets(leader: string): Promise<Known<readonly UnhealthyTablet[]>> {
+    return this.#askLeader(leader, readUnhealthyTablets);
+  }
+
+  /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
+  async cloneError(leader: string): Promise<string | null> {
+    const found = await this.#askLeader(leader, readCloneError);
+    return found.known ? found.value : null;
+  }
+
+  /** If the machine of the leader was not reached, another FE forwards the questions. */
+  async #askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<Known<T>> {
+    const ask = this.#ways.ask(leader ?? '') ?? this.frontends()[0];
+    if (ask === undefined) return unknown('no FE was reached');
+    return queryFeOrUnknown(ask, this.#options, async sql => {
+      await sql.query(FORWARD_TO_LEADER);
+      return work(sql);
+    });
+  }
+
+  /**
+   * Returns an FE for a query that the BEs run; unknown while a BE is silent. The query would hang then, and an FE that
+   * loses such a client accepts no other for 40 s (seen).
+   */
+  #wayToBackends(world: World): Known<MachineRoute> {
+    const silent = allBackends(readOnlyView(this.#desired, world)).find(
+      ({ host, row, answers }) => !host.maintenance && row?.alive === true && answers === null,
+    );
+    if (silent !== undefined) return unknown(`${silent.key} does not answer`);
+    const ask = this.frontends().find(({ address }) => nodeAnswers(world.answers, nodeKey(address, 'starrocks-fe')));
+    return ask === undefined ? unknown('no FE answers') : known(ask);
+  }
+
+  /** Finds tables that have one or two replicas. */
+  async lowReplicasByDefinition(world: World): Promise<Known<LowReplicaTables>> {
+    const way = this.#wayToBackends(world);
+    return way.known ? findLowReplicasByDefinition(way.value, this.#options) : way;
+  }
+
+  /**
+   * Reads the settings of the nodes that answer, with one query for each FE and one for all BEs.
+   * @param ofBes names of settings that count even if they have their defaults
+   */
+  async runningSettings(world: World, ofBes: readonly string[]): Promise<RunningSettings> {
+    const v = readOnlyView(this.#desired, world);
+    const frontends = v.frontends.flatMap(({ key, host, answers }) => {
+      const ask = answers === true ? this.#ways.ask(host.address) : undefined;
+      return ask === undefined
+        ? []
+        : queryFeOrUnknown(ask, this.#options, readMutableFeSettings).then(all => [key, all] as const);
+    });
+    const backends = async () => {
+      const nodes = v.backends.filter(({ row, answers }) => row?.alive === true && answers === true);
+      if (nodes.length === 0) return [];
+      const way = this.#wayToBackends(world);
+      const byId = way.known
+        ? await queryFeOrUnknown(way.value, this.#options, sql => readMutableBeSettings(sql, ofBes))
+        : way;
+      return nodes.map(({ key, row }) => {
+        if (!byId.known) return [key, byId] as const;
+        const own = byId.value.get(row?.id ?? '');
+        return [key, own === undefined ? unknown('be_configs has no rows for them') : known(own)] as const;
+      });
+    };
+    return Object.fromEntries((await Promise.all([Promise.all(frontends), backends()])).flat());
+  }
+
+  /** Reads these settings of the BEs that run, through the first FE that was reached. */
+  async beSettings(names: readonly string[]): ReturnType<typeof observeBeSettings> {
+    const [ask] = this.frontends();
+    return ask === undefined ? [] : observeBeSettings(ask, names, this.#options);
+  }
+
+  /** @throws DeployError E_NO_FE, or that of the statement */
+  async apply(statement: SqlStatement, watcher?: OperationWatcher): Promise<void> {
+    const rows = await this.readRows({ hosts: {}, cluster: unknown('') });
+    const leader = rows.known ? (rows.value.leader ?? rows.value.asked) : null;
+    if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
+    if (statement.kind === 'awaitLoads') {
+      const read = async (databases: readonly string[] | null) => {
+        const found = await this.#askLeader(leader, sql => readOpenLoads(sql, databases));
+        return found.known ? found.value : null;
+      };
+      return this.loadWaits.wait(read, watcher);
+    }
+    // An FE shows only its own settings.
+    const isOfFe = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';
+    const asked = isOfFe ? statement.node.host : leader;
+    const asks = this.frontends();
+    const ask = asks.find(({ address }) => address === asked) ?? (isOfFe ? undefined : asks[0]);
+    if (ask === undefined) throw noFeError();
+    const sql = sqlAccessTo(ask, this.#options);
+    const told = <S extends SqlStatement>(one: S): S => (rows.known ? withRegisteredAddress(one, rows.value) : one);
+    if (statement.kind === 'transferLeader') await handLeadershipOver(sql, told(statement));
+    else if (statement.kind !== 'setSettings') await applyStatement(sql, told(statement));
+    else if (statement.trial !== true) await applyLiveSettings(sql, told(statement));
+    else {
+      const { fe_ready, be_ready } = this.#desired.timeouts;
+      await applySettingsOnTrial(told(statement), {
+        access: isOfFe ? { ...sql, setAlone: values => applySettingsToOneFe(ask, values, this.#options) } : sql,
+        otherFes: isOfFe ? asks.filter(one => one !== ask).map(one => sqlAccessTo(one, this.#options)) : [],
+        look: () => this.#healthOf(statement, rows),
+        patience: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
+        progress: watcher?.told,
+      });
+    }
+  }
+
+  /** Asks the node of this statement whether it answers, and the leader for its row. */
+  async #healthOf({ node, service }: SetSettingsStatement, before: World['cluster']): Promise<NodeHealth> {
+    const hosts = this.#desired.hosts.filter(({ address }) => address === node.host);
+    const [cluster, answers] = await Promise.all([
+      this.readRows({ hosts: {}, cluster: before }),
+      this.probeNodes(hosts, {}, before),
+    ]);
+    const v = readOnlyView({ ...this.#desired, hosts }, { hosts: {}, cluster, answers, leaving: [], switches: {} });
+    return [...v.frontends, ...v.backends].find(one => one.service.name === service) ?? { row: null, answers: null };
+  }
+
+  async #changeBlacklists({ kind, frontends, ...node }: BlacklistStatement, rows: World['cluster']): Promise<void> {
+    if (!rows.known) throw noFeError();
+    const row = rows.value.backends.find(one => isBackendAt(one, node));
+    // An FE forgets the entry of a BE that was dropped.
+    if (row === undefined) return;
+    const changes = frontends.map(address => {
+      const ask = this.#ways.ask(address);
+      if (ask === undefined) return Promise.reject(noFeError());
+      return changeBlacklist(ask, row, kind === 'addToBlacklist' ? 'add' : 'remove', this.#options);
+    });
+    // A failure must not end the step while another FE may still add an entry.
+    await Promise.allSettled(changes);
+    await Promise.all(changes);
+  }
+
+  /** Checks from this machine whether StarRocks can keep its data on the object storage. @throws DeployError E_STORAGE */
+  async checkVolume(ask: MachineRoute): Promise<void> {
+    const { volume, timeoutMs } = this.#options;
+    if (volume !== undefined) await checkStorage(ask, volume, { key: 'shared_data', timeoutMs });
+  }
+}
+
+const noFeError = (): DeployError =>
+  new DeployError({
+    code: 'E_NO_FE',
+    message: 'No FE can be reached to run a SQL statement.',
+    hint: 'Start an FE first.',
+  });
+
+/** Returns whether a BE of this machine listens at another port than was known before. */
+export const hasBePortChanged = (host: CompiledHost, before: World['cluster'], now: World['cluster']): boolean =>
+  host.be.some(be => httpPort(host, be, before) !== httpPort(host, be, now));
+
+/** Returns the HTTP port that the leader knows, because cluster.yaml may already declare another one. */
+function httpPort({ address }: CompiledHost, be: BeService, cluster: World['cluster']): number {
+  const port = be.ports.heartbeat_service_port;
+  const row = cluster.known ? cluster.value.backends.find(one => isBackendAt(one, { host: address, port })) : undefined;
+  return row !== undefined && row.http_port > 0 ? row.http_port : be.ports.be_http_port;
+}

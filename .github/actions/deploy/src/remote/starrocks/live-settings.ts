@@ -1,0 +1,291 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import type { SetSettingsStatement } from '../../planner/world/by-sql/settings.ts';
+import { type ClusterNode, rowStartTime } from '../../planner/world/cluster-view.ts';
+import { matchesShownValue, toConfSyntax } from '../../planner/world/conf-values.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import { isBackendAt } from '../../planner/world/world.ts';
+import type { SqlConnection } from './client.ts';
+import { type MachineRoute, type NodeQueryOptions, withNodeStreams } from './cluster-state.ts';
+import { httpGet } from './http-get.ts';
+import { type SqlAccess, withFeLogin } from './login.ts';
+import { ELECTION_RETRY, type RetryPolicy, withRetries } from './retry.ts';
+import { parseBackendRows, parseComputeNodeRows, type SqlRow } from './rows.ts';
+import { SqlFailure } from './sql-failure.ts';
+
+type SettingMap = ReadonlyMap<string, string>;
+
+interface SettingAccess extends SqlAccess {
+  /** Tries to give settings to this FE alone. Those that it lacks afterwards go by SQL, and reach all FEs. */
+  readonly setAlone?: (values: SetSettingsStatement['settings']) => Promise<void>;
+}
+
+/** Records the changes to a node so far, also those of a failed attempt, so that they can be undone. */
+interface AppliedSettings {
+  /** The values that the node had before. */
+  readonly before: Record<string, string>;
+  /** Whether any value went by SQL. */
+  bySql: boolean;
+}
+
+/**
+ * Applies settings to a running node, and reads them back there.
+ * @param access to the FE itself, or to any FE for a BE
+ * @param given is filled with the changes as they are made
+ * @throws DeployError E_SETTING if the node needs a restart for a setting, E_SETTING_VALUE if it needs another value
+ */
+export async function applyLiveSettings(
+  access: SettingAccess,
+  statement: SetSettingsStatement,
+  patience = ELECTION_RETRY,
+  given: AppliedSettings = { before: {}, bySql: false },
+): Promise<void> {
+  const names = Object.keys(statement.settings);
+  await withRetries(patience, () =>
+    withFeLogin(access, async ({ sql }) => {
+      const way = await settingStatementsFor(sql, statement);
+      let now = await way.read(names);
+      for (const name of differingSettings(now, statement)) {
+        const old = now.get(name);
+        if (old !== undefined && QUOTABLE.test(old)) given.before[name] ??= toConfSyntax(old);
+      }
+      if (access.setAlone !== undefined && differingSettings(now, statement).length > 0) {
+        await access.setAlone(statement.settings);
+        now = await way.read(names);
+      }
+      for (const name of differingSettings(now, statement)) {
+        given.bySql = true;
+        await applySetting(sql, way, name, statement);
+      }
+      now = await way.read(names);
+      const [name] = differingSettings(now, statement);
+      if (name !== undefined)
+        throw settingRefusedError(statement, name, `it still has ${now.get(name) ?? 'no such setting'}`);
+    }),
+  );
+}
+
+/** How settings of one node are read and set. */
+interface SettingStatements {
+  /** @param names of settings that the node should have */
+  readonly read: (names: readonly string[]) => Promise<SettingMap>;
+  readonly setting: (name: string, value: string) => string;
+}
+
+async function settingStatementsFor(
+  sql: SqlConnection,
+  { service, node }: SetSettingsStatement,
+): Promise<SettingStatements> {
+  if (service === 'starrocks-fe') {
+    return {
+      // Only the FE that is asked answers, with its own values.
+      read: async names => {
+        const rows = await Promise.all(
+          names.map(name => sql.query(`ADMIN SHOW FRONTEND CONFIG LIKE ${quoteSetting(name)}`)),
+        );
+        return valuesOf(rows.flat(), 'Key', 'Value');
+      },
+      setting: (name, value) => `ADMIN SET FRONTEND CONFIG (${quoteSetting(name)} = ${quoteSetting(value)})`,
+    };
+  }
+  const rows = [
+    ...parseBackendRows(await sql.query('SHOW BACKENDS')),
+    ...parseComputeNodeRows(await sql.query('SHOW COMPUTE NODES')),
+  ];
+  const id = Number(rows.find(row => isBackendAt(row, node))?.id ?? -1);
+  return {
+    read: async names => {
+      const list = names.map(quoteSetting).join(', ');
+      const found = `SELECT NAME, VALUE FROM information_schema.be_configs WHERE BE_ID = ${id} AND NAME IN (${list})`;
+      return valuesOf(await sql.query(found), 'NAME', 'VALUE');
+    },
+    setting: (name, value) =>
+      `UPDATE information_schema.be_configs SET VALUE = ${quoteSetting(value)} WHERE NAME = ${quoteSetting(name)} AND BE_ID = ${id}`,
+  };
+}
+
+const valuesOf = (rows: readonly SqlRow[], name: string, value: string): SettingMap =>
+  new Map(rows.map(row => [row[name] ?? '', row[value] ?? '']));
+
+const differingSettings = (values: SettingMap, { settings }: SetSettingsStatement): string[] =>
+  Object.entries(settings).flatMap(([name, value]) => {
+    const shown = values.get(name);
+    return shown !== undefined && matchesShownValue(shown, value) ? [] : [name];
+  });
+
+async function applySetting(
+  sql: SqlConnection,
+  way: SettingStatements,
+  name: string,
+  statement: SetSettingsStatement,
+): Promise<void> {
+  try {
+    await sql.query(way.setting(name, statement.settings[name] ?? ''));
+  } catch (error) {
+    // Another FE is down, but all running FEs have the value. Reading it back from this FE decides.
+    if (error instanceof SqlFailure && error.fault === 'partly') return;
+    if (!(error instanceof SqlFailure) || !['refused', 'does-not-exist'].includes(error.fault)) throw error;
+    throw BAD_VALUE.test(error.message)
+      ? badValueError(statement, name, error.message)
+      : settingRefusedError(statement, name, error.message);
+  }
+}
+
+/** A node that starts with such a value ends at once (ConfigBase.java, configbase.cpp). */
+const BAD_VALUE = /failed to set config|invalid value of config/i;
+
+const QUOTABLE = /^[^"'\\$`\p{Cc}]*$/u;
+
+/** The planner lets only such names and values through. */
+function quoteSetting(value: string): string {
+  if (!QUOTABLE.test(value)) throw new Error('a setting with quotes or escapes was to be set live');
+  return `"${value}"`;
+}
+
+const settingRefusedError = (
+  { service, node, settings }: SetSettingsStatement,
+  name: string,
+  why: string,
+): DeployError =>
+  new DeployError({
+    code: 'E_SETTING',
+    host: node.host,
+    message: `${service} on ${node.host} does not take ${name} = ${settings[name]} while it runs: ${why.replace(/\.$/, '')}.`,
+    hint: 'Deploy again: the node restarts then.',
+  });
+
+const badValueError = ({ service, node, settings }: SetSettingsStatement, name: string, why: string): DeployError =>
+  new DeployError({
+    code: 'E_SETTING_VALUE',
+    host: node.host,
+    message: `${service} on ${node.host} refuses ${name} = ${settings[name]}: ${why.replace(/\.$/, '')}.`,
+    hint: 'Write another value into cluster.yaml: with this one, the node would not start again. It runs on with the old one.',
+  });
+
+const ANSWER_BYTES = 64 * 1024;
+
+/**
+ * Applies settings to this FE alone, over HTTP, because the SQL statement always reaches all FEs. Does nothing for
+ * users other than root (SetConfigAction.java), or on an FE without plain HTTP. The caller reads the values back.
+ * @throws SqlFailure if the FE does not answer in time
+ */
+export async function applySettingsToOneFe(
+  ask: MachineRoute,
+  values: Readonly<Record<string, string>>,
+  { http_port: port, ...options }: NodeQueryOptions & { readonly http_port: number },
+): Promise<void> {
+  if (options.user !== ROOT_USER) return;
+  const path = `/api/_set_config?${new URLSearchParams(values)}`;
+  const place = { host: ask.address, port, path, auth: `${ROOT_USER}:${options.password ?? ''}` };
+  try {
+    await withNodeStreams(ask, port, options, async connect => httpGet(await connect(), place, ANSWER_BYTES));
+  } catch (error) {
+    if (error instanceof SqlFailure && error.fault === 'timeout') throw error;
+  }
+}
+
+export type NodeHealth = Pick<ClusterNode, 'row' | 'answers'>;
+
+export interface SettingsTrial {
+  readonly access: SettingAccess;
+  /** The other FEs, which get the values too if these are sent to an FE by SQL. */
+  readonly otherFes: readonly SqlAccess[];
+  readonly look: () => Promise<NodeHealth>;
+  /** Limits the wait for the heartbeats, and that for a node that has failed. */
+  readonly patience: RetryPolicy;
+  readonly progress?: ((text: string) => void) | undefined;
+}
+
+/** Heartbeats for which a node must stay healthy. The leader sends one every 5 s. */
+const HEARTBEATS = 3;
+
+const NO_RETRY: RetryPolicy = { limitMs: 0, pauseMs: 0 };
+
+/**
+ * Applies settings to one node, and returns when the node has stayed healthy for some heartbeats. Otherwise restores
+ * the old values. The conf file still has these, so a node that crashes restarts with them.
+ * @throws DeployError E_SETTING_HARMS, or that of `applyLiveSettings`
+ */
+export async function applySettingsOnTrial(statement: SetSettingsStatement, trial: SettingsTrial): Promise<void> {
+  const first = await trial.look();
+  const given: AppliedSettings = { before: {}, bySql: false };
+  const isGiven = await applyOnce(statement, trial, given);
+  let harm = await watchForHarm(first, trial);
+  if (harm === null && !isGiven) {
+    await applyLiveSettings(trial.access, statement, ELECTION_RETRY, given);
+    harm = await watchForHarm(first, trial);
+  }
+  if (harm === null) return;
+  trial.progress?.(`it ${harm}, and gets the old values back`);
+  const back = { ...statement, settings: given.before };
+  if (given.bySql)
+    await Promise.all(trial.otherFes.map(access => nullOnDeployError(applyLiveSettings(access, back, NO_RETRY))));
+  throw harmError(statement, harm, await restoreOldValues(back, trial));
+}
+
+/** A value may crash the node before it answers. That must lead neither to a retry nor to a restart with that value. */
+async function applyOnce(
+  statement: SetSettingsStatement,
+  { access }: SettingsTrial,
+  given: AppliedSettings,
+): Promise<boolean> {
+  try {
+    await applyLiveSettings(access, statement, NO_RETRY, given);
+    return true;
+  } catch (error) {
+    if (!(error instanceof DeployError) || error.problem.code === 'E_SETTING_VALUE') throw error;
+    return false;
+  }
+}
+
+/** Polls the node until the time limit. The timer does not keep a cancelled run alive. */
+async function* pollHealth({ look, patience }: SettingsTrial): AsyncGenerator<NodeHealth> {
+  const end = performance.now() + patience.limitMs;
+  do {
+    yield await look();
+    await sleep(patience.pauseMs, undefined, { ref: false });
+  } while (performance.now() < end);
+}
+
+/** Returns a phrase such as `stopped answering`; null if the node has stayed healthy. */
+async function watchForHarm(first: NodeHealth, trial: SettingsTrial): Promise<string | null> {
+  const heard = new Set<string | null>();
+  let started = first.row && rowStartTime(first.row);
+  for await (const { row, answers } of pollHealth(trial)) {
+    if (answers === false) return 'stopped answering';
+    if (row === null) continue;
+    if (!row.alive) return 'missed its heartbeats';
+    started ??= rowStartTime(row);
+    if (rowStartTime(row) !== started) return 'ended and started again';
+    if (answers !== true) continue;
+    // The first heartbeat that a row shows may be older than the values.
+    if (heard.add(row.last_heartbeat).size > HEARTBEATS) return null;
+    trial.progress?.(`well for ${heard.size - 1} of ${HEARTBEATS} heartbeats`);
+  }
+  return `was not seen well for ${HEARTBEATS} heartbeats within ${trial.patience.limitMs / 1000} s`;
+}
+
+/** Returns whether the node works with its old values again. */
+async function restoreOldValues(back: SetSettingsStatement, trial: SettingsTrial): Promise<boolean> {
+  const heard = new Set<string | null>();
+  let hasOldValues = false;
+  for await (const { row, answers } of pollHealth(trial)) {
+    if (answers !== true) continue;
+    hasOldValues ||= (await nullOnDeployError(applyLiveSettings(trial.access, back, NO_RETRY))) !== null;
+    // A row stays alive for some time after its node has ended, so only a new heartbeat counts.
+    if (hasOldValues && row?.alive === true && heard.add(row.last_heartbeat).size > 1) return true;
+  }
+  return false;
+}
+
+function harmError({ service, node, settings }: SetSettingsStatement, harm: string, isBack: boolean): DeployError {
+  const values = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
+  const now = isBack ? 'It works with its old settings again' : 'It has not recovered yet';
+  const restart = isBack ? '' : ' Then restart the node if it still fails: its conf file has the old settings.';
+  return new DeployError({
+    code: 'E_SETTING_HARMS',
+    host: node.host,
+    message: `${service} on ${node.host} ${harm} after it got ${values.join(', ')}. ${now}, and no conf file was changed.`,
+    hint: `Take that change out of cluster.yaml, or deploy again if the node's log shows another cause.${restart}`,
+  });
+}

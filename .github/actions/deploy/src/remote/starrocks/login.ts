@@ -1,0 +1,118 @@
+import type { Duplex } from 'node:stream';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../../base/error.ts';
+import { passwordHash } from '../../base/safe-text/password-hash.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import { isPortClosed } from '../ssh/closed-port.ts';
+import { connectSql, type SqlConnection } from './client.ts';
+import { SqlFailure } from './sql-failure.ts';
+import type { VolumeSettings } from './storage-volume.ts';
+
+/** The StarRocks user as which a run logs in. */
+export interface SqlAccount {
+  readonly user: string;
+  /** The password that the user has or should get; null or '' for none. */
+  readonly password: string | null;
+}
+
+export const sqlAccountOf = ({ user = ROOT_USER }: Pick<ClusterJson, 'user'>, password: string | null): SqlAccount => ({
+  user,
+  password,
+});
+
+/** How a run reaches one FE. */
+export interface SqlAccess extends SqlAccount {
+  /** Opens a new stream to the FE's query_port. Closing the SQL connection closes it. */
+  readonly connect: () => Promise<Duplex>;
+  /** Time limit of the login and of each statement, in milliseconds. */
+  readonly timeoutMs: number;
+  /** Needed only to read or write the storage volume. */
+  readonly volume?: VolumeSettings | undefined;
+}
+
+export interface SqlLogin {
+  readonly sql: SqlConnection;
+  /** True if this run has a password, but root could log in without one. */
+  readonly root_open: boolean;
+  /** True if StarRocks denies access to the user, and root has logged in instead. */
+  readonly user_missing: boolean;
+}
+
+/**
+ * Logs in as the user with the wanted password. A new cluster has only root, without a password, so root is tried too:
+ * with the same password, then with none.
+ * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING, or a SqlFailure that is not about the password
+ */
+export async function logInToFe(access: SqlAccess): Promise<SqlLogin> {
+  const { user } = access;
+  const password = access.password || null;
+  const own = await tryLogin(access, { user, password });
+  if (own !== null) return { sql: own, root_open: false, user_missing: false };
+  if (password === null) throw passwordMissingError(user);
+  const user_missing = user !== ROOT_USER;
+  const root = user_missing ? await tryLogin(access, { user: ROOT_USER, password }) : null;
+  if (root !== null) return { sql: root, root_open: false, user_missing };
+  const open = await tryLogin(access, { user: ROOT_USER, password: null });
+  if (open === null) throw passwordWrongError(user);
+  return { sql: open, root_open: true, user_missing };
+}
+
+/**
+ * Runs `work` over a new connection, and closes that afterwards.
+ * @throws as `logInToFe` does, or the error of `work`
+ */
+export async function withFeLogin<T>(access: SqlAccess, work: (session: SqlLogin) => Promise<T>): Promise<T> {
+  const session = await logInToFe(access);
+  try {
+    return await work(session);
+  } finally {
+    session.sql.close();
+  }
+}
+
+/** Returns null if the FE denies access. */
+async function tryLogin({ connect, timeoutMs }: SqlAccess, account: SqlAccount): Promise<SqlConnection | null> {
+  try {
+    return await connectSql(connect, { ...account, queryTimeoutMs: timeoutMs });
+  } catch (error) {
+    if (error instanceof SqlFailure && error.fault === 'access-denied') return null;
+    if (isPortClosed(error)) throw new SqlFailure('closed', "The FE's query_port is closed.");
+    throw error;
+  }
+}
+
+/**
+ * Sets the password of the user who is logged in, on all FEs at once. Sends the hash, which every release accepts,
+ * because an FE of 4.0 or later writes the whole statement into its log.
+ * @throws SqlFailure without the hash, which StarRocks quotes in some of its errors
+ */
+export async function setPassword(sql: SqlConnection, password: string): Promise<void> {
+  try {
+    await sql.query(`SET PASSWORD = '${passwordHash(password)}'`);
+  } catch (error) {
+    if (!(error instanceof SqlFailure)) throw error;
+    throw error.without([password]);
+  }
+}
+
+const passwordMissingError = (user: string) =>
+  new DeployError({
+    code: 'E_PASSWORD_MISSING',
+    message: `The StarRocks user ${user} has a password, but this run was given none.`,
+    hint: 'Set starrocks.password in cluster.yaml, and give the run that environment variable or secret.',
+  });
+
+const passwordWrongError = (user: string) =>
+  new DeployError({
+    code: 'E_PASSWORD_WRONG',
+    message: `The StarRocks user ${user} has another password than the one given to this run${user === ROOT_USER ? '' : ', or does not exist'}.`,
+    hint: `If it was changed, put the new one into the secret or the environment variable that this run reads it from.${
+      user === ROOT_USER
+        ? ''
+        : ` If ${user} does not exist, put root's password there: the next deploy creates the user with it.`
+    }`,
+  });
+
+/** Returns true if only another password helps; the answer is the same on every FE of a cluster. */
+export const isPasswordError = (error: unknown): error is DeployError =>
+  error instanceof DeployError && /^E_PASSWORD_/.test(error.problem.code);

@@ -1,0 +1,275 @@
+import { request as plainRequest } from 'node:http';
+import { request as secureRequest } from 'node:https';
+import { isIP } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
+import aws4 from 'aws4';
+import { withDeadline } from '../../base/deadline.ts';
+import { DeployError } from '../../base/error.ts';
+import type { MachineRoute } from './cluster-state.ts';
+import { endpointWithScheme, MACHINE_LOGIN_PROPERTIES, type VolumeSettings } from './storage-volume.ts';
+
+interface StorageKeys {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+  readonly region: string;
+}
+
+export interface StorageResponse {
+  readonly status: number;
+  readonly body: string;
+  /** The body as bytes, for objects that are not text. */
+  readonly bytes: Buffer;
+}
+
+interface StorageRequest {
+  readonly method: string;
+  readonly url: URL;
+  readonly body?: string | Buffer;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** null: without a signature. */
+  readonly keys: StorageKeys | null;
+  /** For which service of AWS the signature is; `s3` by default. */
+  readonly service?: 'sts';
+}
+
+/** Object storage, as one machine reaches it. */
+export interface StorageService {
+  readonly endpoint: URL;
+  /** Opens a connection to the endpoint, and sends nothing. */
+  open(): Promise<unknown>;
+  send(request: StorageRequest): Promise<StorageResponse>;
+}
+
+export interface StorageOptions {
+  /** The key of cluster.yaml that describes the storage. */
+  readonly key: 'shared_data' | 'backup';
+  /** For all requests together, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+/**
+ * Runs `work` with a client that reaches the object storage through a machine.
+ * @returns null if the location names no single endpoint, as with a name service of HDFS
+ * @throws DeployError E_STORAGE if the machine does not reach the storage, or what `work` throws
+ */
+export async function withStorageService<T>(
+  ask: MachineRoute,
+  settings: VolumeSettings,
+  { key, timeoutMs }: StorageOptions,
+  work: (service: StorageService) => Promise<T>,
+): Promise<T | null> {
+  const endpoint = endpointOf(settings);
+  if (endpoint === null) return null;
+  const streams: Duplex[] = [];
+  const open = async ({ hostname, port, protocol }: URL): Promise<Duplex> => {
+    const stream = await ask.forward(hostname, Number(port || (protocol === 'http:' ? 80 : 443)));
+    stream.on('error', () => undefined);
+    streams.push(stream);
+    return stream;
+  };
+  const service: StorageService = {
+    endpoint,
+    open: () => open(endpoint),
+    send: async request => sendRequest(await open(request.url), request),
+  };
+  try {
+    return await withDeadline(work(service), {
+      ms: timeoutMs,
+      late: () => new Error(`no answer within ${timeoutMs / 1000} s`),
+    });
+  } catch (error) {
+    if (error instanceof DeployError) throw error;
+    throw new DeployError({
+      code: 'E_STORAGE',
+      host: ask.address,
+      message: `${ask.address} cannot reach the object storage at ${endpoint.origin === 'null' ? endpoint.host : endpoint.origin}: ${connectionFailureText(error)}.`,
+      hint: `Check the endpoint under \`${key}\`, and that this machine may connect there.${endpoint.protocol === 'http:' ? ' If it takes only TLS, write `https://` before it.' : ''}`,
+    });
+  } finally {
+    for (const stream of streams) stream.destroy();
+  }
+}
+
+const connectionFailureText = (error: unknown): string => {
+  const { code = '', message } = error as NodeJS.ErrnoException;
+  const unknownIssuer = /SELF_SIGNED|UNABLE_TO/.test(code);
+  return `${message.replace(/\.$/, '')}${unknownIssuer ? ' (name its certificate in the run’s NODE_EXTRA_CA_CERTS)' : ''}`;
+};
+
+function endpointOf({ location, properties }: VolumeSettings): URL | null {
+  const [, scheme = '', rest = ''] = /^([a-z0-9]+):\/\/([^/]*)/.exec(location) ?? [];
+  if (!(scheme in ENDPOINTS)) return /:\d+$/.test(rest) ? new URL(`tcp://${rest}`) : null;
+  const region = properties['aws.s3.region'] ?? 'us-east-1';
+  const aws = `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  const byDefault = { s3: aws, gs: 'https://storage.googleapis.com' }[scheme];
+  const endpoint = properties[ENDPOINTS[scheme] ?? ''] || byDefault;
+  if (endpoint === undefined) return null;
+  const text =
+    scheme === 's3' ? endpointWithScheme(endpoint, properties) : endpoint.replace(/^(?!https?:\/\/)/i, 'https://');
+  return URL.canParse(text) ? new URL(text) : null;
+}
+
+const ENDPOINTS: Readonly<Record<string, string>> = {
+  s3: 'aws.s3.endpoint',
+  azblob: 'azure.blob.endpoint',
+  adls2: 'azure.adls2.endpoint',
+  gs: 'gcp.gcs.endpoint',
+};
+
+/** Returns the bucket and the folder of a location such as `s3://bucket/a/folder`. */
+export function parseS3Location(location: string): { readonly bucket: string; readonly folder: string } {
+  const [, bucket = '', folder = ''] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/.exec(location) ?? [];
+  return { bucket, folder };
+}
+
+/** Returns the URLs of a bucket: path style, then virtual-hosted style, because some services know only the second. */
+export function bucketUrls(endpoint: URL, bucket: string): string[] {
+  const named = new URL(endpoint);
+  named.hostname = `${bucket}.${endpoint.hostname}`;
+  return [`${endpoint.origin}/${bucket}`, ...(isIP(endpoint.hostname) === 0 ? [named.origin] : [])];
+}
+
+/** Returns the name of an object as the path of a URL. */
+export const objectUrlPath = (name: string): string => `/${name.split('/').map(encodeURIComponent).join('/')}`;
+
+/** Returns the keys of cluster.yaml. With a role, they only serve to assume it: see `BucketLogin`. */
+export function storageKeysOf({ properties, secrets }: VolumeSettings): StorageKeys | null {
+  const all: Readonly<Record<string, string>> = { ...properties, ...secrets };
+  const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.session_token': token } = all;
+  if (id === undefined || secret === undefined) return null;
+  const region = all['aws.s3.region'] ?? 'us-east-1';
+  return { accessKeyId: id, secretAccessKey: secret, region, ...(token && { sessionToken: token }) };
+}
+
+const MAX_RESPONSE_BYTES = 64 * 2 ** 20;
+
+function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageResponse> {
+  const { method, url, body = '', headers: own = {}, keys, service = 's3' } = request;
+  const { host, hostname } = url;
+  const path = `${url.pathname}${url.search}`;
+  const unsigned = { service, method, host, path, body, headers: { ...own } };
+  const { headers } = keys === null ? unsigned : aws4.sign({ ...unsigned, region: keys.region }, keys);
+  const secure = () =>
+    connectTls({ socket: stream, host: hostname, ...(isIP(hostname) === 0 && { servername: hostname }) });
+  const options = { method, path, headers: { host, ...headers } };
+  return new Promise((resolve, reject) => {
+    const asked =
+      url.protocol === 'https:'
+        ? secureRequest({ ...options, createConnection: secure })
+        : plainRequest({ ...options, createConnection: () => stream });
+    asked.on('response', response => {
+      const chunks: Buffer[] = [];
+      let length = 0;
+      response.on('data', chunk => {
+        chunks.push(chunk);
+        length += chunk.length;
+        if (length > MAX_RESPONSE_BYTES) stream.destroy();
+      });
+      response.on('end', () => {
+        const bytes = Buffer.concat(chunks);
+        resolve({ status: response.statusCode ?? 0, body: bytes.toString('utf8'), bytes });
+      });
+      response.on('error', reject);
+    });
+    asked.on('error', reject);
+    asked.end(body);
+  });
+}
+
+/** Returns true if a retry may succeed: the service is busy, or has an internal error. */
+export const isTransientResponse = ({ status, body }: StorageResponse): boolean =>
+  [408, 429, 500, 502, 503, 504].includes(status) ||
+  (status >= 400 && /<Code>(RequestTimeout|Throttling|OperationAborted)</.test(body));
+
+/** Pauses between retries while a person waits for the first result. */
+export const SHORT_RETRY_PAUSES_MS: readonly number[] = [100, 300, 900];
+
+/** Returns `NoSuchBucket: The specified bucket does not exist`. The rest of an S3 error quotes the request, with the key's id. */
+export const storageErrorText = ({ body }: StorageResponse): string =>
+  ['Code', 'Message']
+    .flatMap(name => new RegExp(`<${name}>([^<]{1,300})`).exec(body)?.slice(1) ?? [])
+    .join(': ')
+    .replace(/\.$/, '') || 'no reason given';
+
+const allProperties = ({ properties, secrets }: VolumeSettings): Readonly<Record<string, string>> => ({
+  ...properties,
+  ...secrets,
+});
+
+export const iamRoleOf = (settings: VolumeSettings): string | undefined =>
+  allProperties(settings)['aws.s3.iam_role_arn'] || undefined;
+
+/**
+ * Returns true if StarRocks uses the machines' own credentials. Only this program then uses the keys of cluster.yaml.
+ */
+export const usesMachineCredentials = ({ properties }: VolumeSettings): boolean =>
+  Object.keys(MACHINE_LOGIN_PROPERTIES).some(name => properties[name] === 'true');
+
+/** The keys of a role last an hour. */
+const RENEWED_AFTER_MS = 30 * 60_000;
+
+/** Logs in to a bucket as StarRocks does with the same keys: directly, or by assuming a role with them. */
+export class BucketLogin {
+  readonly #settings: VolumeSettings;
+  #taken: { readonly keys: StorageKeys; readonly at: number } | null = null;
+
+  constructor(settings: VolumeSettings) {
+    this.#settings = settings;
+  }
+
+  /**
+   * Returns the keys that sign the next request; null if the run has none.
+   * @throws DeployError E_STORAGE if the role is refused; Error if another try may succeed
+   */
+  async keys(service: StorageService): Promise<StorageKeys | null> {
+    const own = storageKeysOf(this.#settings);
+    const role = iamRoleOf(this.#settings);
+    if (own === null || role === undefined || usesMachineCredentials(this.#settings)) return own;
+    if (this.#taken === null || Date.now() - this.#taken.at > RENEWED_AFTER_MS)
+      this.#taken = { keys: await assumeRole(service, role, own, allProperties(this.#settings)), at: Date.now() };
+    return this.#taken.keys;
+  }
+}
+
+/** AssumeRole of AWS STS, with the properties that StarRocks reads for it (AwsCloudCredential.java). */
+async function assumeRole(
+  service: StorageService,
+  role: string,
+  own: StorageKeys,
+  properties: Readonly<Record<string, string>>,
+): Promise<StorageKeys> {
+  const { 'aws.s3.sts.endpoint': named, 'aws.s3.external_id': external } = properties;
+  const region = properties['aws.s3.sts.region'] || own.region;
+  const endpoint = named || `sts.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  const form = new URLSearchParams({
+    Action: 'AssumeRole',
+    Version: '2011-06-15',
+    RoleArn: role,
+    RoleSessionName: 'starrocks-ha',
+    ...(external && { ExternalId: external }),
+  });
+  const answer: StorageResponse = await service.send({
+    method: 'POST',
+    service: 'sts',
+    body: form.toString(),
+    keys: { ...own, region },
+    url: new URL(endpoint.replace(/^(?!https?:\/\/)/i, 'https://')),
+  });
+  const [accessKeyId, secretAccessKey, sessionToken] = ['AccessKeyId', 'SecretAccessKey', 'SessionToken'].map(
+    name => new RegExp(`<${name}>([^<]+)<`).exec(answer.body)?.[1],
+  );
+  if (accessKeyId && secretAccessKey && sessionToken)
+    return { accessKeyId, secretAccessKey, sessionToken, region: own.region };
+  const said = `${endpoint} answers ${answer.status} (${storageErrorText(answer)})`;
+  if (isTransientResponse(answer)) throw new Error(said);
+  throw new RoleRefusedError({
+    code: 'E_STORAGE',
+    message: `The keys of the bucket cannot take the role ${role}: ${said}.`,
+    hint: 'Check that the role trusts the owner of these keys, and `aws.s3.external_id`.',
+  });
+}
+
+/** STS refuses the role, and a retry would not help. */
+export class RoleRefusedError extends DeployError {}

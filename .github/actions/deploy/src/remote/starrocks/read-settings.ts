@@ -1,0 +1,101 @@
+import { DeployError } from '../../base/error.ts';
+import { groupBy } from '../../base/group-by.ts';
+import type { RunningSetting } from '../../planner/world/setting-drift.ts';
+import { UPGRADE_SWITCHES, type UpgradeSwitches } from '../../planner/world/world.ts';
+import type { SqlConnection } from './client.ts';
+import { type FeQueryOptions, type MachineRoute, queryFeOrNull } from './cluster-state.ts';
+import { UNSUPPORTED_RELEASE_HINT } from './rows.ts';
+import { SHOW_FE_SETTINGS, settingAliasesIn } from './survey-statements.ts';
+
+/** Reads the settings that can change while the FE runs. Only the FE that is asked answers, with its own values. */
+export async function readMutableFeSettings(sql: SqlConnection): Promise<RunningSetting[]> {
+  return (await sql.query(SHOW_FE_SETTINGS))
+    .filter(row => row['IsMutable'] === 'true')
+    .map(row => ({ name: row['Key'] ?? '', aliases: settingAliasesIn(row), value: row['Value'] ?? '' }));
+}
+
+/** A BE shows this setting under both of its names (config.h). */
+const RENAMED_BE_SETTING = {
+  name: 'object_storage_request_timeout_ms',
+  was: 'starlet_fslib_s3client_request_timeout_ms',
+};
+
+/** Every release has it, so that each BE that answers has a row. */
+const SETTING_OF_EVERY_BE = 'tablet_max_versions';
+
+/** A global `sql_select_limit` would cut an answer that has no limit of its own. */
+const MAX_ROWS = 1_000_000;
+
+/** A BE has hundreds of settings, so the statement reads only the changed ones and those in `names`. */
+export function mutableBeSettingsStatement(names: readonly string[]): string {
+  const list = [SETTING_OF_EVERY_BE, ...names].map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
+  return `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema.be_configs WHERE MUTABLE AND (VALUE <> \`DEFAULT\` OR NAME IN (${list})) LIMIT ${MAX_ROWS}`;
+}
+
+/**
+ * Reads the settings that can change while a BE runs, of all BEs at once.
+ * @param names of settings that count even if they have their defaults
+ * @returns settings by BackendId
+ */
+export async function readMutableBeSettings(
+  sql: SqlConnection,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, readonly RunningSetting[]>> {
+  const rows = await sql.query(
+    mutableBeSettingsStatement(names.map(name => (name === RENAMED_BE_SETTING.was ? RENAMED_BE_SETTING.name : name))),
+  );
+  const byId = groupBy(
+    rows.filter(row => row['NAME'] !== RENAMED_BE_SETTING.was),
+    row => row['BE_ID'] ?? '',
+  );
+  return new Map(
+    [...byId].map(([id, own]) => [
+      id,
+      own.map(({ NAME: name = '', VALUE: value = '', DEFAULT: byDefault = '' }) => ({
+        name,
+        aliases: name === RENAMED_BE_SETTING.name ? [RENAMED_BE_SETTING.was] : [],
+        value,
+        byDefault,
+      })),
+    ]),
+  );
+}
+
+/**
+ * Reads settings of all BEs that run.
+ * @param names lower-case letters and `_`
+ * @returns the values with their names; [] if they cannot be read
+ */
+export async function observeBeSettings(
+  ask: MachineRoute,
+  names: readonly string[],
+  options: FeQueryOptions,
+): Promise<readonly (readonly [name: string, value: string])[]> {
+  const list = names.map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
+  const rows = await queryFeOrNull(ask, options, sql =>
+    sql.query(`SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN (${list})`),
+  );
+  return (rows ?? []).map(row => [row['NAME'] ?? '', row['VALUE'] ?? '']);
+}
+
+/**
+ * Reads what this FE allows its tablet scheduler; each FE has its own values, in memory.
+ * @throws DeployError E_SQL_COLUMNS if a value is missing
+ */
+export async function readSwitches(sql: SqlConnection): Promise<UpgradeSwitches> {
+  const like = async (name: string) => sql.query(`ADMIN SHOW FRONTEND CONFIG LIKE '${name}'`);
+  const rows = [...(await like('tablet_sched%')), ...(await like('metadata_ignore_unknown_operation_type'))];
+  const values = new Map(rows.map(row => [row['Key'], row['Value']]));
+  const found = UPGRADE_SWITCHES.map(key => {
+    const value = values.get(key);
+    if (value === undefined) {
+      throw new DeployError({
+        code: 'E_SQL_COLUMNS',
+        message: `ADMIN SHOW FRONTEND CONFIG does not know ${key}.`,
+        hint: UNSUPPORTED_RELEASE_HINT,
+      });
+    }
+    return [key, value] as const;
+  });
+  return Object.fromEntries(found) as UpgradeSwitches;
+}

@@ -1,0 +1,108 @@
+import { type ClusterRows, type HighReplicaTable, known, unknown } from '../../planner/world/world.ts';
+import { sqlName } from './quoting.ts';
+import { parseTabletTotals, RowColumns, type SqlRow } from './rows.ts';
+import type { ClusterSurvey } from './survey-types.ts';
+
+/** A table, or a materialized view, whose data lies on BEs. */
+export interface DataTable {
+  readonly database: string;
+  readonly table: string;
+  /** Its path under SHOW PROC '/dbs', such as `10001/10002`. */
+  readonly path: string;
+  /** True for a materialized view, whose data a refresh can rebuild. */
+  readonly materialized: boolean;
+}
+
+/** StarRocks' own database, whose tables it repairs and changes as it needs. */
+export const STATISTICS_DATABASE = '_statistics_';
+
+/** SHOW PROC and ADMIN SHOW list every table, whatever the user's rights on it; information_schema does not. */
+export const SHOW_PROC_DBS = "SHOW PROC '/dbs'";
+
+/** Keeps only the digits of an id, so that no value can leave the quotes of a statement. */
+export const digitsOnly = (id: string): string => id.replace(/\D/g, '');
+
+export const showTablesStatement = (databaseId: string): string => `SHOW PROC '/dbs/${digitsOnly(databaseId)}'`;
+
+/** Leaves out views and external tables, which have no tablets. */
+export const parseDataTables = (database: string, databaseId: string, rows: readonly SqlRow[]): DataTable[] =>
+  rows
+    .filter(({ Type: type }) => type === 'OLAP' || type === 'MATERIALIZED_VIEW')
+    .map(({ TableName: table = '', TableId: id = '', Type: type }) => ({
+      database,
+      table,
+      path: `${digitsOnly(databaseId)}/${digitsOnly(id)}`,
+      materialized: type === 'MATERIALIZED_VIEW',
+    }));
+
+export const quotedTableName = ({ database, table }: DataTable): string => sqlName(database, table);
+
+export const partitionsStatement = ({ path }: Pick<DataTable, 'path'>): string => `SHOW PROC '/dbs/${path}/partitions'`;
+
+/**
+ * Returns the names of a table's partitions by the number of replicas that they should have.
+ * @param rows of `partitionsStatement`
+ */
+export function partitionsByReplicas(rows: readonly SqlRow[]): ReadonlyMap<number, ReadonlySet<string>> {
+  const found = new Map<number, Set<string>>();
+  for (const row of rows) {
+    const columns = new RowColumns("SHOW PROC '/dbs/…/partitions'", row);
+    const replicas = columns.number('ReplicationNum');
+    // A partition that grows has several rows.
+    found.set(replicas, (found.get(replicas) ?? new Set()).add(columns.text('PartitionName')));
+  }
+  return found;
+}
+
+/**
+ * Describes a table by the partition with the most replicas.
+ * @param rows of `partitionsStatement`
+ */
+export const widestPartitionOf = (table: DataTable, rows: readonly SqlRow[]): HighReplicaTable => ({
+  database: table.database,
+  table: table.table,
+  replicas: Math.max(0, ...partitionsByReplicas(rows).keys()),
+  kind: table.materialized ? 'view' : rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole',
+});
+
+/**
+ * Leaves out replicas that are missing: StarRocks sends their rows without the last two values (MetadataViewer.java).
+ * @param partitions null for all
+ */
+export const replicasStatement = (table: DataTable, partitions: ReadonlySet<string> | null): string =>
+  `ADMIN SHOW REPLICA STATUS FROM ${quotedTableName(table)}${partitions === null ? '' : ` PARTITION (${[...partitions].map(name => sqlName(name)).join(', ')})`} WHERE STATUS != "MISSING"`;
+
+/**
+ * Counts the tablets on a BE that would have too few healthy replicas without it.
+ * @param rows every replica that exists
+ * @param wanted how many replicas each of these tablets should have
+ */
+export function countScarceTablets(backendId: string, rows: readonly SqlRow[], wanted: number): number {
+  const tablets = new Map<string, { here: boolean; healthy: number }>();
+  for (const { TabletId: id = '', BackendId: be, Status: status } of rows) {
+    const tablet = tablets.get(id) ?? { here: false, healthy: 0 };
+    tablets.set(id, tablet);
+    if (be === backendId) tablet.here = true;
+    else if (status === 'OK') tablet.healthy += 1;
+  }
+  // With two healthy replicas, one more may fail. A table with two replicas has only one other, which must be healthy.
+  const enough = Math.min(2, Math.max(1, wanted - 1));
+  return [...tablets.values()].filter(({ here, healthy }) => here && healthy < enough).length;
+}
+
+export type TabletCounts = Pick<
+  ClusterRows,
+  'unhealthy_tablets' | 'own_unhealthy' | 'inconsistent_tablets' | 'tablets' | 'replicas'
+>;
+
+/** Reads the answer to SHOW PROC '/statistic'. */
+export function parseTabletCounts(rows: readonly SqlRow[]): TabletCounts {
+  const own_unhealthy = Number(rows.find(row => row['DbName'] === STATISTICS_DATABASE)?.['UnhealthyTabletNum']);
+  return { ...parseTabletTotals(rows), ...(own_unhealthy > 0 && { own_unhealthy }) };
+}
+
+export function tabletHealthOf(counts: TabletCounts): ClusterSurvey['tablets'] {
+  const { tablets: total, unhealthy_tablets: unhealthy, own_unhealthy } = counts;
+  if (total == null || unhealthy === null) return unknown('the answer has no totals');
+  return known({ total, unhealthy, ...(own_unhealthy !== undefined && { own_unhealthy }) });
+}

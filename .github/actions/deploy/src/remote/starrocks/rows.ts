@@ -1,0 +1,173 @@
+import { shortIpv6 } from '#compiler/contract/address.ts';
+import { DeployError } from '../../base/error.ts';
+import { type BackendRow, type ClusterRows, type FrontendRow, IPV4_MAPPED_PREFIX } from '../../planner/world/world.ts';
+
+/** A row as text, with the columns in the order of the answer. */
+export type SqlRow = Readonly<Record<string, string>>;
+
+/** Finds columns by lower-case name, because their order and number differ between releases (3.5 put Id first). */
+export class RowColumns {
+  readonly #statement: string;
+  readonly #values: ReadonlyMap<string, string>;
+
+  constructor(statement: string, row: SqlRow) {
+    this.#statement = statement;
+    this.#values = new Map(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value]));
+  }
+
+  text(name: string): string {
+    const value = this.#values.get(name.toLowerCase());
+    if (value === undefined) this.#unreadable(`has no column ${name}; it has ${[...this.#values.keys()].join(', ')}`);
+    return value;
+  }
+
+  /** For columns that some releases do not have. */
+  textOr(name: string, otherwise: string): string {
+    return this.#values.get(name.toLowerCase()) ?? otherwise;
+  }
+
+  /** StarRocks prints an absent value as the word NULL, or as nothing. */
+  textOrNull(name: string): string | null {
+    const value = this.text(name);
+    return value === 'NULL' || value === '' ? null : value;
+  }
+
+  number(name: string): number {
+    const value = this.text(name);
+    if (!/^-?\d+$/.test(value))
+      this.#unreadable(`has ${JSON.stringify(value)} in column ${name}, which is not a number`);
+    return Number(value);
+  }
+
+  flag(name: string): boolean {
+    const value = this.text(name).toLowerCase();
+    // Any other word would count as false, and the node as dead.
+    if (value !== 'true' && value !== 'false') {
+      this.#unreadable(`has ${JSON.stringify(value)} in column ${name}, which is neither true nor false`);
+    }
+    return value === 'true';
+  }
+
+  role(): FrontendRow['role'] {
+    const value = this.text('Role').toUpperCase();
+    if (value !== 'LEADER' && value !== 'FOLLOWER' && value !== 'OBSERVER') {
+      this.#unreadable(`has the role ${JSON.stringify(value)}`);
+    }
+    return value;
+  }
+
+  #unreadable(what: string): never {
+    throw unreadableAnswerError(this.#statement, what);
+  }
+}
+
+/** @param what a phrase that says what is wrong with the answer, such as `has no column IP` */
+export const unreadableAnswerError = (statement: string, what: string): DeployError =>
+  new DeployError({
+    code: 'E_SQL_COLUMNS',
+    message: `The answer to ${statement} ${what}.`,
+    hint: UNSUPPORTED_RELEASE_HINT,
+  });
+
+/** The hint for an answer that no known release gives. */
+export const UNSUPPORTED_RELEASE_HINT =
+  'This tool supports StarRocks 2.5 to 4.x. If the cluster runs one of these releases, report a bug with its number.';
+
+/**
+ * Normalizes an IPv6 address. StarRocks keeps it as it was typed, or as Java prints it for a host name, and treats all
+ * spellings as one (NetUtils.isSameIP).
+ */
+function hostOf(row: RowColumns): string {
+  const host = row.text('IP');
+  return host.startsWith(IPV4_MAPPED_PREFIX) ? host : (shortIpv6(host.replace(/%.*/, '')) ?? host);
+}
+
+function parseFrontend(raw: SqlRow): FrontendRow {
+  const row = new RowColumns('SHOW FRONTENDS', raw);
+  return {
+    name: row.text('Name'),
+    host: hostOf(row),
+    edit_log_port: row.number('EditLogPort'),
+    query_port: row.number('QueryPort'),
+    role: row.role(),
+    cluster_id: row.text('ClusterId'),
+    join: row.flag('Join'),
+    alive: row.flag('Alive'),
+    replayed_journal_id: row.number('ReplayedJournalId'),
+    last_heartbeat: row.textOrNull('LastHeartbeat'),
+    err_msg: row.text('ErrMsg'),
+    start_time: row.textOrNull('StartTime'),
+    version: row.textOrNull('Version'),
+    raw,
+  };
+}
+
+function parseBackend(raw: SqlRow): BackendRow {
+  const row = new RowColumns('SHOW BACKENDS', raw);
+  return {
+    id: row.text('BackendId'),
+    ...sharedColumns(row),
+    tablet_num: row.number('TabletNum'),
+    location: row.textOr('Location', ''),
+    raw,
+  };
+}
+
+function parseComputeNode(raw: SqlRow): BackendRow {
+  const row = new RowColumns('SHOW COMPUTE NODES', raw);
+  return { computes: true, id: row.text('ComputeNodeId'), ...sharedColumns(row), tablet_num: 0, location: '', raw };
+}
+
+/** Reads the columns that BEs and compute nodes share. */
+const sharedColumns = (row: RowColumns): Omit<BackendRow, 'id' | 'tablet_num' | 'location' | 'raw'> => ({
+  host: hostOf(row),
+  heartbeat_port: row.number('HeartbeatPort'),
+  be_port: row.number('BePort'),
+  http_port: row.number('HttpPort'),
+  brpc_port: row.number('BrpcPort'),
+  last_start_time: row.textOrNull('LastStartTime'),
+  last_heartbeat: row.textOrNull('LastHeartbeat'),
+  alive: row.flag('Alive'),
+  system_decommissioned: row.flag('SystemDecommissioned'),
+  cluster_decommissioned: row.flag('ClusterDecommissioned'),
+  err_msg: row.text('ErrMsg'),
+  version: row.textOrNull('Version'),
+});
+
+/**
+ * Reads the rows of SHOW FRONTENDS, of any release from 2.5 on.
+ * @throws DeployError E_SQL_COLUMNS with the column that is missing or cannot be read
+ */
+export const parseFrontendRows = (rows: readonly SqlRow[]): FrontendRow[] => rows.map(parseFrontend);
+
+/**
+ * Reads the rows of SHOW BACKENDS, of any release from 2.5 on.
+ * @throws DeployError E_SQL_COLUMNS with the column that is missing or cannot be read
+ */
+export const parseBackendRows = (rows: readonly SqlRow[]): BackendRow[] => rows.map(parseBackend);
+
+/**
+ * Reads the rows of SHOW COMPUTE NODES, of any release from 2.5 on.
+ * @throws DeployError E_SQL_COLUMNS with the column that is missing or cannot be read
+ */
+export const parseComputeNodeRows = (rows: readonly SqlRow[]): BackendRow[] => rows.map(parseComputeNode);
+
+/** Reads the answer to `SELECT is_role_in_session(…), …`: whether the session has one of these roles. */
+export const sessionHasRole = (rows: readonly SqlRow[]): boolean => rows.some(row => Object.values(row).includes('1'));
+
+/** Reads the row `Total` of SHOW PROC '/statistic'; null for each number that is missing. */
+export function parseTabletTotals(
+  rows: readonly SqlRow[],
+): Pick<ClusterRows, 'unhealthy_tablets' | 'inconsistent_tablets' | 'tablets' | 'replicas'> {
+  const total = Object.entries(rows.find(row => Object.values(row).includes('Total')) ?? {});
+  const count = (column: string): number | null => {
+    const [, value = ''] = total.find(([name]) => name.toLowerCase() === column) ?? [];
+    return /^\d+$/.test(value) ? Number(value) : null;
+  };
+  return {
+    unhealthy_tablets: count('unhealthytabletnum'),
+    inconsistent_tablets: count('inconsistenttabletnum'),
+    tablets: count('tabletnum'),
+    replicas: count('replicanum'),
+  };
+}

@@ -1,0 +1,133 @@
+import { DeployError, type Problem } from '../../base/error.ts';
+import { redactText } from '../../base/safe-text/redact.ts';
+
+/** The kind of a failure, as read from an error of StarRocks or of the connection to it. */
+export type SqlFault =
+  | 'access-denied'
+  /** The FE takes TLS only. */
+  | 'plain-text'
+  | 'no-privilege'
+  | 'already-exists'
+  | 'does-not-exist'
+  | 'leader-protected'
+  /** The FE that was asked and some others have applied it, but not all. */
+  | 'partly'
+  /** The metadata lock is taken; the same statement may be sent again. */
+  | 'busy'
+  /** The FE that was asked found no leader to forward to, because of an election or a lost majority. */
+  | 'no-leader'
+  | 'timeout'
+  | 'closed'
+  | 'refused';
+
+/**
+ * The first match wins. Error numbers do not help: StarRocks sends 1064 for nearly everything, and the number of a
+ * missing privilege changed three times. The texts come from fe-core (NodeMgr, SystemInfoService, SystemHandler) and
+ * from answers of real FEs.
+ */
+const FAULT_PATTERNS: readonly (readonly [SqlFault, RegExp])[] = [
+  ['access-denied', /access denied for user/i],
+  ['plain-text', /insecure transport/i],
+  ['no-privilege', /access denied|\bprivilege/i],
+  ['busy', /failed to acquire globalstatemgr lock|frontend name already exists/i],
+  ['already-exists', /already exists?\b/i],
+  ['leader-protected', /can not (?:drop|modify) current master node/i],
+  ['partly', /set config for fe\[/i],
+  ['does-not-exist', /does not exists?\b|\bnot found\b|unknown table\b/i],
+  [
+    'no-leader',
+    /socket is closed by peer|connection refused|connection reset|broken pipe|connect timed out|read timed out|sockettimeoutexception|connectexception|noroutetohost|ttransportexception|internal error processing forward|commit policy: simple_majority|insufficientreplicas|unknownmaster|no leader|not ready/i,
+  ],
+];
+
+/** Returns the kind of failure that an error text of StarRocks describes; `refused` for an unknown text. */
+export function classifySqlError(message: string): SqlFault {
+  return FAULT_PATTERNS.find(([, text]) => text.test(message))?.[0] ?? 'refused';
+}
+
+/** Returns true if the fault may go away by itself, so that a retry makes sense. */
+export const isTransientFault = (fault: SqlFault): boolean =>
+  fault === 'busy' || fault === 'no-leader' || fault === 'timeout' || fault === 'closed';
+
+const ADVICE_BY_FAULT: Record<SqlFault, Pick<Problem, 'code' | 'hint'>> = {
+  'access-denied': {
+    code: 'E_SQL_LOGIN',
+    hint: 'Check the StarRocks password that this run was given.',
+  },
+  'plain-text': { code: 'E_SQL_REFUSED', hint: 'Check `ssl_force_secure_transport` in fe.conf.' },
+  'no-privilege': {
+    code: 'E_SQL_PRIVILEGE',
+    hint: 'Run as root: ',
+  },
+  'already-exists': {
+    code: 'E_SQL_CONFLICT',
+    hint: 'Check SHOW FRONTENDS and SHOW BACKENDS for the node that uses the name.',
+  },
+  'does-not-exist': { code: 'E_SQL_REFUSED', hint: 'Check SHOW FRONTENDS and SHOW BACKENDS, then run again.' },
+  'leader-protected': { code: 'E_SQL_REFUSED', hint: 'Let another FE become leader first.' },
+  partly: { code: 'E_SQL_REFUSED', hint: 'Start the FE that StarRocks names, then run again.' },
+  busy: { code: 'E_SQL_BUSY', hint: 'Another statement holds the metadata lock: wait and run again.' },
+  'no-leader': {
+    code: 'E_NO_LEADER',
+    hint: 'Start the follower FEs that are down: more than half of them must run before one can lead.',
+  },
+  timeout: {
+    code: 'E_SQL_TIMEOUT',
+    hint: 'SHOW hangs while there is no leader: check that more than half of the followers run, or raise timeouts.query.',
+  },
+  closed: { code: 'E_SQL_CLOSED', hint: 'Read the log of that FE, then run again.' },
+  refused: { code: 'E_SQL_REFUSED', hint: 'Fix the error that StarRocks reports, and run again.' },
+};
+
+/** A statement, a login or a connection to an FE failed. */
+export class SqlFailure extends DeployError {
+  readonly fault: SqlFault;
+  readonly #user: string;
+
+  /** @param user the user that the hint about a missing privilege names; root never lacks one */
+  constructor(fault: SqlFault, message: string, user = 'root') {
+    const { code, hint } = ADVICE_BY_FAULT[fault];
+    super({ code, hint: fault === 'no-privilege' ? `${hint}${grantStatementsFor(message, user)}` : hint, message });
+    this.name = 'SqlFailure';
+    this.fault = fault;
+    this.#user = user;
+  }
+
+  /** Returns the same failure with these secrets struck out. */
+  without(secrets: readonly string[]): SqlFailure {
+    return new SqlFailure(this.fault, redactText(this.message, secrets), this.#user);
+  }
+}
+
+/** Returns true if the same statement may succeed later: the metadata lock is taken, no FE leads, or none answers. */
+export const isTransientFailure = (error: unknown): boolean =>
+  error instanceof SqlFailure && isTransientFault(error.fault);
+
+/** Returns the statements that give the user the privilege that StarRocks names; NODE comes only with a role. */
+function grantStatementsFor(message: string, user: string): string {
+  const [, privilege = 'NODE', on] = /the ([A-Z ]+)\b.* privilege\(s\) on (.+?) for this/.exec(message) ?? [];
+  return privilege === 'NODE'
+    ? `\`GRANT cluster_admin TO '${user}'\`, then \`SET DEFAULT ROLE ALL TO '${user}'\`.`
+    : `\`GRANT ${privilege} ON ${on} TO USER '${user}'\`.`;
+}
+
+/** For `catch`: returns no rows if the subject of the statement does not exist, and throws any other error again. */
+export function noRowsIfGone(error: unknown): never[] {
+  if (error instanceof SqlFailure && error.fault === 'does-not-exist') return [];
+  throw error;
+}
+
+/** Returns the message of any error without its full stop, as part of a sentence. */
+export const errorClause = (error: unknown): string =>
+  (error instanceof Error ? error.message : String(error)).trim().replace(/\.$/, '');
+
+/** Returns the first line of `errorClause`, for a report that has one line for each failure. */
+export const errorHeadline = (error: unknown): string => errorClause(error).replace(/\.?\s*[\r\n].*/s, '');
+
+/** Returns only StarRocks' own words of a message, on one line and without the one or two full stops at their end. */
+export const starrocksMessageClause = (message: string): string =>
+  message
+    .replace(/^StarRocks answers: /, '')
+    .replace(/\s+/g, ' ')
+    .trim()
+    .replace(/\.+$/, '');

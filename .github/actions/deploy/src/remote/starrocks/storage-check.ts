@@ -1,0 +1,88 @@
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DeployError } from '../../base/error.ts';
+import type { MachineRoute } from './cluster-state.ts';
+import {
+  BucketLogin,
+  bucketUrls,
+  iamRoleOf,
+  isTransientResponse,
+  objectUrlPath,
+  parseS3Location,
+  SHORT_RETRY_PAUSES_MS,
+  type StorageOptions,
+  type StorageResponse,
+  type StorageService,
+  storageErrorText,
+  withStorageService,
+} from './object-storage.ts';
+import type { VolumeSettings } from './storage-volume.ts';
+
+/**
+ * Proves from a machine that StarRocks can keep its data at the location, because StarRocks itself accepts one that does not
+ * exist. With the keys of an S3 service, writes, reads and deletes a small object. Otherwise only asks whether the
+ * service, and with S3 the bucket, is there.
+ * @throws DeployError E_STORAGE
+ */
+export async function checkStorage(
+  ask: MachineRoute,
+  settings: VolumeSettings,
+  options: StorageOptions,
+): Promise<void> {
+  await withStorageService<unknown>(ask, settings, options, service =>
+    settings.location.startsWith('s3://') ? checkBucket(service, settings, options) : service.open(),
+  );
+}
+
+interface Outcome {
+  readonly status: number;
+  readonly said: string;
+}
+
+async function checkBucket(service: StorageService, settings: VolumeSettings, { key }: StorageOptions): Promise<void> {
+  const { bucket, folder } = parseS3Location(settings.location);
+  const name = [...(folder === '' ? [] : [folder]), `.starrocks-ha-${randomBytes(6).toString('hex')}`].join('/');
+  // The role of a storage volume is for the machines, and the run's keys may not be allowed to take it.
+  const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
+  const keys = isOfMachines ? null : await new BucketLogin(settings).keys(service);
+  const attempt = async (address: string): Promise<Outcome> => {
+    // Without keys no object can be written, but the service still says if the bucket does not exist.
+    if (keys === null) {
+      const { status } = await service.send({ method: 'HEAD', url: new URL(`${address}/`), keys });
+      return status === 404 ? { status, said: 'NoSuchBucket: it does not exist' } : { status: 200, said: '' };
+    }
+    const url = new URL(`${address}${objectUrlPath(name)}`);
+    for (const method of ['PUT', 'GET', 'DELETE']) {
+      const send = () => service.send({ method, url, body: method === 'PUT' ? 'starrocks-ha\n' : '', keys });
+      let answer: StorageResponse = await send();
+      for (const ms of SHORT_RETRY_PAUSES_MS) if (isTransientResponse(answer)) answer = await sleep(ms).then(send);
+      if (answer.status >= 300) return { status: answer.status, said: `${method}: ${storageErrorText(answer)}` };
+    }
+    return { status: 200, said: '' };
+  };
+  const [byPath = '', byName] = bucketUrls(service.endpoint, bucket);
+  const first = await attempt(byPath);
+  if (first.status < 300) return;
+  const second = byName === undefined ? null : await attempt(byName).catch(() => null);
+  if (second !== null && second.status < 300) return;
+  const telling = second !== null && /Domain|Redirect|PathStyle/.test(first.said) ? second : first;
+  throw storageRefusedError(settings.location, bucket, telling, key);
+}
+
+function storageRefusedError(
+  location: string,
+  bucket: string,
+  { status, said }: Outcome,
+  key: StorageOptions['key'],
+): DeployError {
+  const missing = said.includes('NoSuchBucket');
+  return new DeployError({
+    code: 'E_STORAGE',
+    message: missing
+      ? `The bucket ${bucket} does not exist.`
+      : `The cluster cannot keep data in ${location}: the object storage answers ${status} (${said}).`,
+    hint: missing
+      ? `Create it, or correct \`${key}.location\`.`
+      : `Check the keys under \`${key}.secrets\`, and that they may write, read and delete there.`,
+  });
+}

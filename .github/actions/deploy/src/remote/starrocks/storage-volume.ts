@@ -1,0 +1,179 @@
+import { createHash, randomBytes, scryptSync } from 'node:crypto';
+import type { BucketSettings } from '#compiler/contract/cluster-json.ts';
+import type { StorageVolume } from '../../planner/world/world.ts';
+import type { SqlConnection } from './client.ts';
+import { propertyList, sqlLiteral, sqlName } from './quoting.ts';
+import { SqlFailure } from './sql-failure.ts';
+import { describeVolumeStatement, parseStorageVolume } from './survey-statements.ts';
+
+/** The location of a bucket, with its properties and credentials. */
+export interface VolumeSettings extends Pick<BucketSettings, 'location' | 'properties'> {
+  /** Secret values by property; null if the run lacks some of them, which only a run that changes nothing may. */
+  readonly secrets: Readonly<Record<string, string>> | null;
+}
+
+/** @param values of environment variables, by their names */
+export function volumeSettings(shared: BucketSettings, values: Readonly<Record<string, string>>): VolumeSettings {
+  const { location, properties, secrets } = shared;
+  const found = Object.entries(secrets).flatMap(([name, variable]) => {
+    const value = values[variable];
+    return value === undefined ? [] : [[name, value] as const];
+  });
+  const whole = found.length === Object.keys(secrets).length;
+  return { location, properties, secrets: whole ? Object.fromEntries(found) : null };
+}
+
+/** The name of a volume that this tool creates. */
+const VOLUME_NAME = 'default_volume';
+
+const VOLUME_TYPES: Readonly<Record<string, string>> = { s3: 'S3', azblob: 'AZBLOB', adls2: 'ADLS2', gs: 'GS' };
+
+/** A volume, with the properties that StarRocks shows. */
+interface VolumeShown extends StorageVolume {
+  readonly shown: Readonly<Record<string, string>>;
+}
+
+/**
+ * Returns the default volume. While there is none, returns the one that this tool has created, or else one at the wanted
+ * location. null: there is no such volume.
+ */
+export async function readVolume(sql: SqlConnection, settings: VolumeSettings): Promise<StorageVolume | null> {
+  const found = await findVolume(sql, settings);
+  if (found === null) return null;
+  const { shown: _properties, ...volume } = found;
+  return volume;
+}
+
+async function findVolume(sql: SqlConnection, settings: VolumeSettings): Promise<VolumeShown | null> {
+  const names = (await sql.query('SHOW STORAGE VOLUMES')).flatMap(row => Object.values(row).slice(0, 1));
+  const volumes: VolumeShown[] = [];
+  for (const name of names) {
+    const [row = {}] = await sql.query(describeVolumeStatement(name));
+    const { IsDefault: isDefault, Comment: comment = '' } = row;
+    const { location, properties: shown } = parseStorageVolume(row);
+    const current = isSetBy(comment, settings) && !ignoresKeys(shown, settings);
+    const volume = { name, location, is_default: isDefault === 'true', current, shown };
+    if (volume.is_default) return volume;
+    volumes.push(volume);
+  }
+  return (
+    volumes.find(({ name }) => name === VOLUME_NAME) ??
+    volumes.find(({ location }) => location === settings.location) ??
+    null
+  );
+}
+
+/**
+ * Returns the endpoint of an S3 service with `http://` or `https://`. Where it has neither, nodes ask by HTTP, as in
+ * StarRocks' quick start (`minio:9000`), but an FE of 4.1.2 or later that tries the volume asks by HTTPS (Hadoop's S3A).
+ */
+export const endpointWithScheme = (endpoint: string, properties: VolumeSettings['properties']): string =>
+  /^https?:\/\//i.test(endpoint)
+    ? endpoint
+    : `${properties['aws.s3.enable_ssl']?.toLowerCase() === 'true' ? 'https' : 'http'}://${endpoint}`;
+
+/** Returns the properties with a scheme in the S3 endpoint, as they are sent to StarRocks. */
+export function withEndpointScheme(properties: VolumeSettings['properties']): VolumeSettings['properties'] {
+  const endpoint = properties['aws.s3.endpoint'];
+  return endpoint ? { ...properties, 'aws.s3.endpoint': endpointWithScheme(endpoint, properties) } : properties;
+}
+
+/** Properties that a volume keeps: StarRocks refuses to set them again, even to the same value. */
+const IMMUTABLE_PROPERTY = /_partitioned_prefix$/;
+
+/** Properties that make the machines use their own credentials. Each overrides keys (AwsCloudCredential.java). */
+export const MACHINE_LOGIN_PROPERTIES = {
+  'aws.s3.use_instance_profile': 'false',
+  'aws.s3.use_aws_sdk_default_behavior': 'false',
+};
+
+/**
+ * Properties that cannot be cleared: for Hadoop an empty value is still a value, and without path-style access
+ * StarRocks finds no bucket at an IP address.
+ */
+const NEVER_CLEARED = /^(?:dfs|fs|hadoop|io|ipc)\.|\.enable_path_style_access$/;
+
+/** Returns values that clear the volume's properties: ALTER only adds and replaces, and no statement removes one. */
+const clearedProperties = (shown: VolumeShown['shown']): Record<string, string> =>
+  Object.fromEntries(
+    Object.entries(shown)
+      .filter(([key, value]) => value !== '' && value !== 'false' && !NEVER_CLEARED.test(key))
+      .map(([key, value]) => [key, value === 'true' ? 'false' : '']),
+  );
+
+/**
+ * StarRocks shows keys only while it uses them. Up to version 0.2.0, this tool gave keys to a volume and left an instance
+ * profile on, which wins.
+ */
+const ignoresKeys = (shown: VolumeShown['shown'], { properties, secrets }: VolumeSettings): boolean =>
+  'aws.s3.use_instance_profile' in shown &&
+  !('aws.s3.access_key' in shown) &&
+  'aws.s3.access_key' in (secrets ?? {}) &&
+  !Object.entries(properties).some(([key, value]) => key.startsWith('aws.s3.use_') && value !== 'false');
+
+/**
+ * Creates the volume, or gives it other properties, and makes it the default.
+ * @throws SqlFailure without the secrets, which StarRocks may quote in an error
+ */
+export async function writeVolume(sql: SqlConnection, settings: VolumeSettings): Promise<void> {
+  const { location, properties, secrets } = settings;
+  const there = await findVolume(sql, settings);
+  const comment = sqlLiteral(commentOf(settings));
+  const type = VOLUME_TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
+  const name = sqlName(there?.name ?? VOLUME_NAME);
+  const off = { ...clearedProperties(there?.shown ?? {}), ...(type === 'S3' && MACHINE_LOGIN_PROPERTIES) };
+  const all = { enabled: 'true', ...off, ...withEndpointScheme(properties), ...secrets };
+  const changeable = Object.fromEntries(Object.entries(all).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)));
+  const statements = [
+    ...(there === null
+      ? [
+          `CREATE STORAGE VOLUME ${name} TYPE = ${type} LOCATIONS = (${sqlLiteral(location)}) COMMENT ${comment} PROPERTIES (${propertyList(all)})`,
+        ]
+      : there.current
+        ? []
+        : [`ALTER STORAGE VOLUME ${name} COMMENT = ${comment}, SET (${propertyList(changeable)})`]),
+    ...(there?.is_default ? [] : [`SET ${name} AS DEFAULT STORAGE VOLUME`]),
+  ];
+  try {
+    for (const statement of statements) await sql.query(statement);
+  } catch (error) {
+    if (!(error instanceof SqlFailure)) throw error;
+    throw error.without(Object.values(secrets ?? {}));
+  }
+}
+
+/*
+ * StarRocks shows secrets as asterisks, so the volume's comment records a hash of the secrets that were set. The hash
+ * is a slow one, because many people may read the comment.
+ */
+const SET_BY = 'Set by starrocks-ha';
+
+const commentOf = (settings: VolumeSettings, salt = randomBytes(12).toString('hex')): string =>
+  [SET_BY, propertiesHash(settings), salt, settings.secrets === null ? '' : secretsHash(settings.secrets, salt)].join(
+    ' ',
+  );
+
+const sortedJson = (values: Readonly<Record<string, string>>): string =>
+  JSON.stringify(Object.entries(values).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+
+const propertiesHash = ({ properties }: VolumeSettings): string =>
+  createHash('sha256').update(sortedJson(properties)).digest('hex').slice(0, 16);
+
+/** Caches the last hash, because it is slow and a run reads the volume many times. */
+const hashCache = new WeakMap<object, { readonly salt: string; readonly hash: string }>();
+
+function secretsHash(secrets: Readonly<Record<string, string>>, salt: string): string {
+  const known = hashCache.get(secrets);
+  if (known?.salt === salt) return known.hash;
+  const hash = scryptSync(sortedJson(secrets), salt, 16).toString('hex');
+  hashCache.set(secrets, { salt, hash });
+  return hash;
+}
+
+/** Whether a volume with this comment was set to these properties and, if the run knows them, to these secrets. */
+function isSetBy(comment: string, settings: VolumeSettings): boolean {
+  if (!comment.startsWith(`${SET_BY} `)) return false;
+  const [properties, salt = '', secrets] = comment.slice(SET_BY.length + 1).split(' ');
+  if (properties !== propertiesHash(settings)) return false;
+  return settings.secrets === null || secrets === secretsHash(settings.secrets, salt);
+}

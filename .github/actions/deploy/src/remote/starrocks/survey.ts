@@ -1,0 +1,271 @@
+import type { Duplex } from 'node:stream';
+import { hostPort } from '#compiler/contract/address.ts';
+import { NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
+import { DeployError } from '../../base/error.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import { type BackendRow, type FrontendRow, type Known, known, unknown } from '../../planner/world/world.ts';
+import { dialTcp } from '../ssh/dial.ts';
+import { connectSql, type SqlCredentials } from './client.ts';
+import {
+  parseGlobalVariables,
+  SHOW_GLOBAL_VARIABLES,
+  SHOW_HIDDEN_VARIABLES,
+  SHOW_VERBOSE_VARIABLES,
+} from './global-variables.ts';
+import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { parseTabletCounts, tabletHealthOf } from './replicas.ts';
+import { type SqlRow, sessionHasRole } from './rows.ts';
+import { starrocksMessageClause } from './sql-failure.ts';
+import { SqlSession } from './sql-session.ts';
+import {
+  changedBeSettingsStatement,
+  describeVolumeStatement,
+  disksStatement,
+  lowReplicaTablesStatement,
+  parseChangedBeSettings,
+  parseFeAliases,
+  parseFeSettings,
+  parseLowReplicaTables,
+  parseStorageDisks,
+  parseStorageVolume,
+  SEES_EVERYTHING_SQL,
+  SHOW_FE_SETTINGS,
+} from './survey-statements.ts';
+import type {
+  ClusterSurvey,
+  SettingValues,
+  StorageDisk,
+  SurveyAccess,
+  SurveyedVolume,
+  SurveyLimits,
+} from './survey-types.ts';
+import { surveyLowReplicaTables } from './table-replicas.ts';
+import { parseMembersInUtc, SESSION_IN_UTC } from './time-zones.ts';
+
+export const SURVEY_LIMITS: SurveyLimits = {
+  time: 60_000,
+  statement: 10_000,
+  frontends: 16,
+  backends: 100,
+  tables: 1000,
+  settings: 20_000,
+  replicas: 3_000_000,
+};
+
+/**
+ * Asks one FE for the cluster, and the other FEs for their settings. Changes nothing.
+ * @throws SqlFailure or DeployError if the login fails, or if the FE does not know the members
+ */
+export async function surveyCluster(
+  access: SurveyAccess,
+  limits: SurveyLimits = SURVEY_LIMITS,
+): Promise<ClusterSurvey> {
+  const end = performance.now() + limits.time;
+  const reader = readerOf(access, limits, end);
+  try {
+    await reader.connect();
+    await reader.set(SESSION_IN_UTC);
+    // Let StarRocks end a query that the survey no longer waits for.
+    await reader.set(`SET query_timeout = ${Math.ceil((0.8 * limits.statement) / 1000)}`);
+    const { led, frontends, backends, compute_nodes } = await readMembers(reader);
+    // SHOW PROC is answered by the asked FE, and a follower may lag.
+    if (led) await reader.set(FORWARD_TO_LEADER);
+    const config = await reader.ask(SHOW_FE_SETTINGS);
+    const own = mapKnown(config, parseFeSettings);
+    const isShared = own.known && own.value['run_mode'] === 'shared_data';
+    const seesAll = await seesEverything(reader, access);
+    return {
+      asked: hostPort(access.host, access.query_port),
+      user: access.user,
+      open: access.password === null,
+      led,
+      frontends,
+      backends,
+      compute_nodes,
+      tablets: await readTabletHealth(reader, backends, limits),
+      thin_tables: isShared
+        ? known({ one_replica: [], two_replicas: [], cut: false })
+        : seesAll
+          ? mapKnown(await reader.ask(lowReplicaTablesStatement(limits.tables)), rows =>
+              parseLowReplicaTables(rows, limits.tables),
+            )
+          : await surveyLowReplicaTables(access, limits, end),
+      ...(isShared && { volume: await defaultVolume(reader, seesAll ? null : access.user) }),
+      be_settings: beSettingsIfComplete(await reader.ask(changedBeSettingsStatement(limits.settings)), limits.settings),
+      disks: await readDisks(reader, backends, limits),
+      variables: await changedGlobals(reader),
+      fe_aliases: config.known ? parseFeAliases(config.value) : {},
+      fe_settings: await settingsOfFes(frontends, own, access, limits, end),
+    };
+  } finally {
+    reader.close();
+  }
+}
+
+const readerOf = (access: SurveyAccess, limits: SurveyLimits, end: number): SurveyReader =>
+  new SurveyReader({
+    user: access.user,
+    password: access.password,
+    queryTimeoutMs: limits.statement,
+    connect: () => dialTcp(access.host, access.query_port, limits.statement),
+    end,
+  });
+
+const mapKnown = <From, To>(answer: Known<From>, change: (value: From) => To): Known<To> =>
+  answer.known ? known(change(answer.value)) : answer;
+
+/** Asks one FE only for the members of its cluster. @throws as `surveyCluster` does */
+export async function surveyMembers(access: SurveyAccess, limits: SurveyLimits = SURVEY_LIMITS): Promise<Members> {
+  const reader = readerOf(access, limits, performance.now() + limits.time);
+  try {
+    await reader.connect();
+    return await readMembers(reader);
+  } finally {
+    reader.close();
+  }
+}
+
+type Members = Pick<ClusterSurvey, 'led' | 'frontends' | 'backends' | 'compute_nodes'>;
+
+/** Without a leader SHOW hangs or fails, but SHOW PROC tells what the asked FE remembers. */
+async function readMembers(reader: SurveyReader): Promise<Members> {
+  const shown = await reader.ask('SHOW FRONTENDS');
+  const led = shown.known && shown.value.length > 0;
+  const rows = async (name: string, path: string) =>
+    requireRows(await reader.ask(led ? `SHOW ${name}` : `SHOW PROC '/${path}'`), shown);
+  const fes = led ? shown.value : await rows('FRONTENDS', 'frontends');
+  const bes = await rows('BACKENDS', 'backends');
+  const cns = await rows('COMPUTE NODES', 'compute_nodes');
+  return { led, ...parseMembersInUtc(fes, bes, cns, Date.now()) };
+}
+
+function requireRows(answer: Known<SqlRow[]>, first: Known<SqlRow[]>): SqlRow[] {
+  if (answer.known) return answer.value;
+  throw new DeployError({
+    code: 'E_NO_MEMBERS',
+    message: `The FE does not name the members of its cluster: ${first.known ? answer.reason : first.reason}.`,
+    hint: 'Log in as root, or as a user with cluster_admin and OPERATE ON SYSTEM. If no FE leads, start the FEs that are down.',
+  });
+}
+
+async function readTabletHealth(
+  reader: SurveyReader,
+  backends: readonly BackendRow[],
+  { replicas }: SurveyLimits,
+): Promise<ClusterSurvey['tablets']> {
+  const held = backends.reduce((sum, { tablet_num }) => sum + tablet_num, 0);
+  if (held > replicas) return unknown(`${held} replicas are too many to count without load`);
+  const answer = await reader.ask("SHOW PROC '/statistic'");
+  return answer.known ? tabletHealthOf(parseTabletCounts(answer.value)) : answer;
+}
+
+async function seesEverything(reader: SurveyReader, { user }: SurveyAccess): Promise<boolean> {
+  if (user === ROOT_USER) return true;
+  const answer = await reader.ask(SEES_EVERYTHING_SQL);
+  return answer.known && sessionHasRole(answer.value);
+}
+
+/** @param blind a user who may not see every volume; null if there is none */
+async function defaultVolume(reader: SurveyReader, blind: string | null): Promise<Known<SurveyedVolume | null>> {
+  const names = await reader.ask('SHOW STORAGE VOLUMES');
+  if (!names.known) return names;
+  for (const name of names.value.flatMap(row => Object.values(row).slice(0, 1))) {
+    const volume = await reader.ask(describeVolumeStatement(name));
+    if (!volume.known) return volume;
+    if (volume.value[0]?.['IsDefault'] === 'true') return known(parseStorageVolume(volume.value[0]));
+  }
+  if (blind !== null)
+    return unknown(`${blind} sees no default volume: \`GRANT USAGE ON ALL STORAGE VOLUMES TO USER '${blind}'\``);
+  return known(null);
+}
+
+async function changedGlobals(reader: SurveyReader): Promise<Known<SettingValues>> {
+  await reader.ask(SHOW_HIDDEN_VARIABLES);
+  const [global, session] = [await reader.ask(SHOW_GLOBAL_VARIABLES), await reader.ask(SHOW_VERBOSE_VARIABLES)];
+  if (!session.known) return session;
+  return mapKnown(global, rows => {
+    const changed = [...parseGlobalVariables(rows, session.value)].filter(
+      ([name, one]) => !one.isDefault && !NON_GLOBAL_VARIABLES.has(name),
+    );
+    return Object.fromEntries(changed.map(([name, { value }]) => [name, value]));
+  });
+}
+
+/** A list that ends at the limit may lack the one setting that matters. */
+const beSettingsIfComplete = (answer: Known<SqlRow[]>, limit: number): ClusterSurvey['be_settings'] =>
+  answer.known && answer.value.length >= limit
+    ? unknown(`the BEs have more than ${limit} settings of their own`)
+    : mapKnown(answer, parseChangedBeSettings);
+
+async function readDisks(
+  reader: SurveyReader,
+  backends: readonly BackendRow[],
+  limits: SurveyLimits,
+): Promise<ClusterSurvey['disks']> {
+  const used = ({ raw }: BackendRow): number => Number.parseFloat(raw['MaxDiskUsedPct'] ?? '') || 0;
+  const fullest = backends.toSorted((a, b) => used(b) - used(a));
+  const found: Record<string, Known<readonly StorageDisk[]>> = {};
+  for (const [at, { id }] of fullest.entries())
+    found[id] =
+      at < limits.backends
+        ? mapKnown(await reader.ask(disksStatement(id)), parseStorageDisks)
+        : unknown(`only the ${limits.backends} fullest BEs were asked`);
+  return found;
+}
+
+/** Asks each FE for its settings, which it keeps in its own memory and shows to its own clients only. */
+async function settingsOfFes(
+  frontends: readonly FrontendRow[],
+  own: Known<SettingValues>,
+  access: SurveyAccess,
+  limits: SurveyLimits,
+  end: number,
+): Promise<ClusterSurvey['fe_settings']> {
+  const asked = await Promise.all(
+    frontends.map(async ({ host, alive, query_port }, at): Promise<[string, Known<SettingValues>]> => {
+      if (host === access.host) return [host, own];
+      if (!alive || query_port < 1) return [host, unknown('it is not alive')];
+      if (at >= limits.frontends)
+        return [host, unknown(`only ${limits.frontends} FE${limits.frontends === 1 ? ' was' : 's were'} asked`)];
+      const reader = readerOf({ ...access, host, query_port }, limits, end);
+      const answer = mapKnown(await reader.ask(SHOW_FE_SETTINGS), parseFeSettings);
+      reader.close();
+      return [host, answer];
+    }),
+  );
+  // Behind a tunnel, the FE has another address than the one that was asked.
+  const named = frontends.some(({ host }) => host === access.host);
+  return Object.fromEntries(named ? asked : [[access.host, own], ...asked]);
+}
+
+interface ReaderOptions extends SqlCredentials {
+  /** Opens a new stream to the FE's query_port. */
+  readonly connect: () => Promise<Duplex>;
+  /** `performance.now()` after which no further statement is sent. */
+  readonly end: number;
+}
+
+/**
+ * Reads from one FE, one statement after the other, until its time is over. A statement that fails costs only its own
+ * answer: after a timeout the next one gets a new connection.
+ */
+class SurveyReader extends SqlSession {
+  readonly #end: number;
+
+  constructor({ connect, end, ...credentials }: ReaderOptions) {
+    // The FE's identity is not verified, so the login never sends the password, only a proof that it knows it.
+    super({ logIn: () => connectSql(connect, credentials) });
+    this.#end = end;
+  }
+
+  /** @returns unknown, with the reason, if the FE gives no answer */
+  async ask(statement: string): Promise<Known<SqlRow[]>> {
+    if (performance.now() > this.#end) return unknown('the time of this look was over');
+    try {
+      return known(await this.once(sql => sql.query(statement)));
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      return unknown(starrocksMessageClause(error.message));
+    }
+  }
+}

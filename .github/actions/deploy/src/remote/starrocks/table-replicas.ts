@@ -1,0 +1,242 @@
+import { withDeadline } from '../../base/deadline.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import { type HighReplicaTable, type Known, known, unknown } from '../../planner/world/world.ts';
+import { dialTcp } from '../ssh/dial.ts';
+import { connectSql, type SqlConnection } from './client.ts';
+import { type FeQueryOptions, type MachineRoute, withFeConnection, withNodeStreams } from './cluster-state.ts';
+import { logInToFe, type SqlAccess } from './login.ts';
+import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import {
+  countScarceTablets,
+  type DataTable,
+  parseDataTables,
+  partitionsByReplicas,
+  partitionsStatement,
+  replicasStatement,
+  SHOW_PROC_DBS,
+  STATISTICS_DATABASE,
+  showTablesStatement,
+  widestPartitionOf,
+} from './replicas.ts';
+import { sessionHasRole } from './rows.ts';
+import { SqlFailure, starrocksMessageClause } from './sql-failure.ts';
+import { SqlSession } from './sql-session.ts';
+import {
+  groupByReplicas,
+  lowReplicaTablesStatement,
+  parseLowReplicaTables,
+  SEES_EVERYTHING_SQL,
+} from './survey-statements.ts';
+import type { LowReplicaTables, SurveyAccess, SurveyLimits } from './survey-types.ts';
+
+/** A statement about a single table takes a round trip, so several run at the same time. */
+const PARALLEL_CONNECTIONS = 8;
+
+/** Opens a connection whose statements the leader answers, because the rows of a follower may be old. */
+async function loginForwardingToLeader(access: SqlAccess): Promise<SqlConnection> {
+  const { sql } = await logInToFe(access);
+  await sql.query(FORWARD_TO_LEADER);
+  return sql;
+}
+
+/** Returns every table that has data on BEs, also those on which the user has no right. */
+async function listDataTables(sql: SqlConnection): Promise<DataTable[]> {
+  const found: DataTable[] = [];
+  for (const { DbId: id = '', DbName: name = '' } of await sql.query(SHOW_PROC_DBS)) {
+    found.push(...parseDataTables(name, id, await sql.query(showTablesStatement(id))));
+  }
+  return found;
+}
+
+/**
+ * Runs `ask` for every table, over several connections.
+ * @param open opens a connection that the leader answers, because a follower may lag; the caller closes it
+ * @returns the answers in no order, without those of tables that are gone
+ */
+async function queryEachTable<T>(
+  tables: readonly DataTable[],
+  open: () => Promise<SqlConnection>,
+  ask: (sql: SqlConnection, table: DataTable) => Promise<T>,
+): Promise<T[]> {
+  const left = tables[Symbol.iterator]();
+  const answers: T[] = [];
+  const work = async (): Promise<void> => {
+    const sql = await open();
+    // All connections take from the same iterator.
+    for (const table of left) {
+      try {
+        answers.push(await ask(sql, table));
+      } catch (error) {
+        // The table was dropped in the meantime.
+        if (!(error instanceof SqlFailure && error.fault === 'does-not-exist')) throw error;
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(PARALLEL_CONNECTIONS, tables.length) }, work));
+  return answers;
+}
+
+/**
+ * Runs `work` for each wanted table.
+ * @returns null if the leader does not answer everything within the limit
+ */
+const queryTablesOnLeader = <T>(
+  ask: MachineRoute,
+  { query_port, ...options }: FeQueryOptions,
+  wanted: (table: DataTable) => boolean,
+  work: (sql: SqlConnection, table: DataTable) => Promise<T>,
+): Promise<T[] | null> =>
+  withNodeStreams(ask, query_port, options, async connect => {
+    const open = () => loginForwardingToLeader({ connect, ...options });
+    return queryEachTable((await listDataTables(await open())).filter(wanted), open, work);
+  }).catch(() => null);
+
+/** The share of a survey's time limit that the search for these tables may take. */
+const SHARE_OF_SURVEY_TIME = 1 / 3;
+
+/**
+ * Finds tables with one or two replicas for a user who may not see every table in information_schema. Asks for the
+ * partitions of each table, which needs no right on the table, only OPERATE on SYSTEM.
+ * @param end `performance.now()` at which the survey ends
+ */
+export async function surveyLowReplicaTables(
+  { user, password, host, query_port }: SurveyAccess,
+  limits: SurveyLimits,
+  end: number,
+): Promise<Known<LowReplicaTables>> {
+  const connect = () => dialTcp(host, query_port, limits.statement);
+  const logIn = () => connectSql(connect, { user, password, queryTimeoutMs: limits.statement });
+  const sessions: SqlSession[] = [];
+  const open = (): Promise<SqlConnection> => {
+    const session = new SqlSession<SqlConnection>({ logIn, settings: [FORWARD_TO_LEADER] });
+    sessions.push(session);
+    return session.connect();
+  };
+  const look = async (): Promise<Known<LowReplicaTables>> => {
+    const tables = (await listDataTables(await open())).filter(({ database }) => database !== STATISTICS_DATABASE);
+    if (tables.length > limits.tables)
+      return unknown(`${tables.length} tables are too many ${tooManyTablesAdvice(user)}`);
+    return known({ ...groupByReplicas(await queryEachTable(tables, open, fewestReplicas)), cut: false });
+  };
+  const ms = Math.max(0, Math.min(SHARE_OF_SURVEY_TIME * limits.time, end - performance.now()));
+  const late = () =>
+    new SqlFailure(
+      'timeout',
+      `${Math.round(ms / 1000)} s were too short for the tables, which are too many ${tooManyTablesAdvice(user)}`,
+    );
+  try {
+    return await withDeadline(look(), { ms, late });
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    return unknown(starrocksMessageClause(error.message));
+  } finally {
+    for (const session of sessions) session.close();
+  }
+}
+
+async function fewestReplicas(
+  sql: SqlConnection,
+  table: DataTable,
+): Promise<readonly [name: string, replicas: number]> {
+  const counts = partitionsByReplicas(await sql.query(partitionsStatement(table))).keys();
+  return [`${table.database}.${table.table}`, Math.min(...counts)];
+}
+
+/**
+ * Finds tables that have a partition with one or two replicas, through a machine of the cluster. Sends one statement
+ * for each table, and needs no BE.
+ */
+export async function findLowReplicasByPartition(
+  ask: MachineRoute,
+  options: FeQueryOptions,
+): Promise<Known<readonly string[]>> {
+  const replicas = await queryTablesOnLeader(
+    ask,
+    options,
+    ({ database }) => database !== STATISTICS_DATABASE,
+    fewestReplicas,
+  );
+  if (replicas === null)
+    return unknown(
+      `the leader did not show all tables within ${options.timeoutMs / 1000} s, the limit \`timeouts.query\``,
+    );
+  const { one_replica, two_replicas } = groupByReplicas(replicas);
+  return known([...one_replica, ...two_replicas]);
+}
+
+const tooManyTablesAdvice = (user: string): string =>
+  `to ask for one by one, and ${user} may not list them all: log in as root, or as a user with the role db_admin`;
+
+const MAX_LISTED_TABLES = 1000;
+
+/** Finds tables defined with one or two replicas, in one query. Needs a user who sees every table. */
+export async function findLowReplicasByDefinition(
+  ask: MachineRoute,
+  options: FeQueryOptions,
+): Promise<Known<LowReplicaTables>> {
+  try {
+    return await withFeConnection(ask, options, async sql => {
+      if (options.user !== ROOT_USER && !sessionHasRole(await sql.query(SEES_EVERYTHING_SQL)))
+        return unknown(`${options.user} may not list all tables`);
+      return known(
+        parseLowReplicaTables(await sql.query(lowReplicaTablesStatement(MAX_LISTED_TABLES)), MAX_LISTED_TABLES),
+      );
+    });
+  } catch (error) {
+    return unknown(error instanceof Error ? starrocksMessageClause(error.message) : 'no answer');
+  }
+}
+
+/**
+ * Finds tables with more replicas than BEs that stay. Sends a statement for each table, so call it only if a BE leaves.
+ * @param backends how many BEs stay
+ * @returns null if the FE does not answer everything within the limit
+ */
+export async function observeWideTables(
+  ask: MachineRoute,
+  backends: number,
+  options: FeQueryOptions,
+): Promise<readonly HighReplicaTable[] | null> {
+  // StarRocks lowers the replicas of its own tables itself.
+  const isOfUser = ({ database }: DataTable) => database !== STATISTICS_DATABASE;
+  const all = await queryTablesOnLeader(ask, options, isOfUser, async (sql, table) =>
+    widestPartitionOf(table, await sql.query(partitionsStatement(table))),
+  );
+  const name = ({ database, table }: HighReplicaTable): string => `${database}.${table}`;
+  return all?.filter(({ replicas }) => replicas > backends).sort((a, b) => (name(a) < name(b) ? -1 : 1)) ?? null;
+}
+
+type CountsByBackend = Readonly<Record<string, number>>;
+
+/**
+ * Counts the tablets that would have too few healthy replicas without each of these BEs. The answer walks over every
+ * replica of the cluster, so ask only if a BE has lost data.
+ * @param ids BackendIds
+ * @returns counts by BackendId; {} if the FE does not answer everything within the limit
+ */
+export async function observeScarceTablets(
+  ask: MachineRoute,
+  ids: readonly string[],
+  options: FeQueryOptions,
+): Promise<CountsByBackend> {
+  // ADMIN SHOW REPLICA STATUS refuses materialized views.
+  const isTable = ({ materialized }: DataTable) => !materialized;
+  const counts = await queryTablesOnLeader(ask, options, isTable, (sql, table) => countScarceInTable(sql, table, ids));
+  if (counts === null) return {};
+  return Object.fromEntries(ids.map(id => [id, counts.reduce((sum, one) => sum + (one[id] ?? 0), 0)]));
+}
+
+/** Only the partitions tell how many replicas there should be. */
+async function countScarceInTable(
+  sql: SqlConnection,
+  table: DataTable,
+  ids: readonly string[],
+): Promise<CountsByBackend> {
+  const groups = partitionsByReplicas(await sql.query(partitionsStatement(table)));
+  const counts = new Map(ids.map(id => [id, 0]));
+  for (const [wanted, partitions] of groups) {
+    const rows = await sql.query(replicasStatement(table, groups.size === 1 ? null : partitions));
+    for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + countScarceTablets(id, rows, wanted));
+  }
+  return Object.fromEntries(counts);
+}

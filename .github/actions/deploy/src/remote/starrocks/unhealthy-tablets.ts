@@ -1,0 +1,102 @@
+import { groupBy } from '../../base/group-by.ts';
+import type { UnhealthyTablet } from '../../planner/world/unhealthy-tablets.ts';
+import type { SqlConnection } from './client.ts';
+import { sqlName } from './quoting.ts';
+import { type DataTable, digitsOnly, partitionsStatement, STATISTICS_DATABASE } from './replicas.ts';
+import { RowColumns, type SqlRow } from './rows.ts';
+import { noRowsIfGone, SqlFailure } from './sql-failure.ts';
+
+/**
+ * Reads the replicas of each unhealthy tablet from the leader. That takes two questions for each table and each
+ * partition that has such tablets, and none about the others.
+ * @throws SqlFailure also if the list is not whole
+ */
+export async function readUnhealthyTablets(sql: SqlConnection): Promise<UnhealthyTablet[]> {
+  const left = await unhealthyIds(sql);
+  const found: UnhealthyTablet[] = [];
+  const tables = new Map<string, TableRows>();
+  for (const id of left) {
+    const [row = {}] = await sql.query(`SHOW TABLET ${digitsOnly(id)}`);
+    const place = new RowColumns('SHOW TABLET', row);
+    // Its table was dropped in the meantime.
+    if (place.text('IndexId') === '-1') continue;
+    const [database, table] = [place.text('DbName'), place.text('TableName')];
+    const path = `${digitsOnly(place.text('DbId'))}/${digitsOnly(place.text('TableId'))}`;
+    const { partitions, bad } = tables.get(path) ?? (await readTable(sql, { database, table, path }));
+    tables.set(path, { partitions, bad });
+    const partition = digitsOnly(place.text('PartitionId'));
+    const defined = partitions.find(one => one['PartitionId'] === partition);
+    const replicas = await sql.query(
+      `SHOW PROC '/dbs/${path}/partitions/${partition}/${digitsOnly(place.text('IndexId'))}'`,
+    );
+    for (const [tablet, rows] of groupBy(replicas, one => one['TabletId'] ?? '')) {
+      if (!left.delete(tablet)) continue;
+      found.push({
+        table: `${database}.${table}`,
+        is_own: database === STATISTICS_DATABASE,
+        // A temporary partition has no row there.
+        wanted: defined === undefined ? rows.length : Number(defined['ReplicationNum']),
+        ...stateOf(rows.filter(one => !bad.has(one['ReplicaId']))),
+      });
+    }
+  }
+  return found;
+}
+
+interface TableRows {
+  readonly partitions: readonly SqlRow[];
+  /** ReplicaIds of broken replicas, which look healthy in the list of an index. */
+  readonly bad: ReadonlySet<string | undefined>;
+}
+
+export const badReplicasStatement = ({ database, table }: Pick<DataTable, 'database' | 'table'>): string =>
+  `ADMIN SHOW REPLICA STATUS FROM ${sqlName(database, table)} WHERE STATUS = "BAD"`;
+
+async function readTable(sql: SqlConnection, table: Omit<DataTable, 'materialized'>): Promise<TableRows> {
+  const partitions = await sql.query(partitionsStatement(table));
+  // StarRocks also says of a materialized view that it does not exist.
+  const bad = await sql.query(badReplicasStatement(table)).catch(noRowsIfGone);
+  return { partitions, bad: new Set(bad.map(row => row['ReplicaId'])) };
+}
+
+/** The leader lists the tablets that it found when anybody last asked for '/statistic' (StatisticProcDir.java). */
+async function unhealthyIds(sql: SqlConnection): Promise<Set<string>> {
+  const ids = new Set<string>();
+  for (const { DbId: id = '', UnhealthyTabletNum: count } of await sql.query("SHOW PROC '/statistic'")) {
+    if (id === 'Total' || Number(count) === 0) continue;
+    const [row] = await sql.query(`SHOW PROC '/statistic/${digitsOnly(id)}'`);
+    const listed = row?.['UnhealthyTablets']?.match(/\d+/g) ?? [];
+    if (listed.length < Number(count))
+      throw new SqlFailure('busy', 'the list of unhealthy tablets has changed meanwhile');
+    for (const tablet of listed) ids.add(tablet);
+  }
+  return ids;
+}
+
+function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'versions_behind'> {
+  const replicas = rows.map(row => {
+    const columns = new RowColumns("SHOW PROC '/dbs/…/partitions/…'", row);
+    return {
+      backend: columns.text('BackendId'),
+      version: Number(columns.text('Version')),
+      // A write counts only on replicas that have missed none before it (OlapTableTxnStateListener.preCommit).
+      lags: Number(columns.text('LstFailedVersion')) > 0,
+      isNormal: columns.text('State') !== 'CLONE',
+    };
+  });
+  const newest = Math.max(...replicas.map(({ version }) => version));
+  const lagging = replicas.filter(({ lags, isNormal }) => lags && isNormal);
+  return {
+    whole_on: replicas.flatMap(({ backend, lags, isNormal }) => (isNormal && !lags ? backend : [])),
+    versions_behind: Math.max(0, ...lagging.map(({ version }) => Math.max(1, newest - version))),
+  };
+}
+
+/** Returns the most common error of the tablets that wait for the tablet scheduler; null if there is none. */
+export async function readCloneError(sql: SqlConnection): Promise<string | null> {
+  const rows = await sql.query("SHOW PROC '/cluster_balance/pending_tablets'");
+  const messages = rows.map(row => row['ErrMsg']?.trim() ?? '').filter(message => message !== '');
+  // They differ in the ids that they name.
+  const kinds = [...groupBy(messages, message => message.replace(/\d+/g, '')).values()];
+  return kinds.toSorted((a, b) => b.length - a.length)[0]?.[0] ?? null;
+}

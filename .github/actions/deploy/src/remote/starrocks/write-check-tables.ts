@@ -1,0 +1,67 @@
+import { ROOT_USER } from '../../planner/world/placement.ts';
+import type { SqlConnection } from './client.ts';
+
+/** Only this program uses this database. */
+export const WRITE_CHECK_DATABASE = 'starrocks_ha_write_check';
+
+export const WRITE_KINDS = ['inserts', 'loads'] as const;
+export type WriteKind = (typeof WRITE_KINDS)[number];
+
+export const WRITE_CHECK_TABLES: Readonly<Record<WriteKind, string>> = { inserts: 'acknowledged', loads: 'loaded' };
+
+/** Returns `database.table` for this kind of write. Reports name it, so that a person can look for a lost row. */
+export const writeCheckTable = (kind: WriteKind): string => `${WRITE_CHECK_DATABASE}.${WRITE_CHECK_TABLES[kind]}`;
+
+export interface WriteCheckLayout {
+  readonly replicas: number;
+  /** Number of BEs. A write needs each BE that has a tablet of its table, so the tables get enough tablets for all. */
+  readonly backends: number;
+}
+
+/** Statements about the database in which a run writes rows, to see that none gets lost. No plan holds them. */
+type WriteCheckStatement =
+  | ({ readonly kind: 'createRows' } & WriteCheckLayout)
+  | { readonly kind: 'writeRow'; readonly number: number }
+  | { readonly kind: 'dropRows' };
+
+function textsOf(statement: WriteCheckStatement, user: string): string[] {
+  switch (statement.kind) {
+    case 'createRows': {
+      const buckets = Math.max(1, Math.ceil(statement.backends / statement.replicas));
+      return [
+        ...(user === ROOT_USER ? [`CREATE DATABASE IF NOT EXISTS ${WRITE_CHECK_DATABASE}`] : []),
+        ...WRITE_KINDS.map(
+          kind =>
+            `CREATE TABLE IF NOT EXISTS ${writeCheckTable(kind)} (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS ${buckets} PROPERTIES ("replication_num" = "${statement.replicas}")`,
+        ),
+      ];
+    }
+    case 'writeRow':
+      return [`INSERT INTO ${writeCheckTable('inserts')} VALUES (${statement.number})`];
+    case 'dropRows':
+      // Without FORCE, the tablets would stay for a day, and no BE that has one could be drained. Users other than root
+      // drop only the tables, because they would lose their rights with the database.
+      return user === ROOT_USER
+        ? [`DROP DATABASE IF EXISTS ${WRITE_CHECK_DATABASE} FORCE`]
+        : WRITE_KINDS.map(kind => `DROP TABLE IF EXISTS ${writeCheckTable(kind)} FORCE`);
+  }
+}
+
+/** @param user who is logged in @throws SqlFailure */
+export async function sendWriteCheckStatement(
+  sql: SqlConnection,
+  statement: WriteCheckStatement,
+  user: string,
+): Promise<void> {
+  for (const text of textsOf(statement, user)) await sql.query(text);
+}
+
+/** Returns whether a run has left its rows behind. @throws SqlFailure */
+export const hasWriteCheckDatabase = async (sql: SqlConnection): Promise<boolean> =>
+  (await sql.query(`SHOW DATABASES LIKE '${WRITE_CHECK_DATABASE}'`)).length > 0;
+
+/** Counts how many of the numbers from 1 to `last` the table has. @throws SqlFailure */
+export async function countWrittenRows(sql: SqlConnection, kind: WriteKind, last: number): Promise<number> {
+  const [row] = await sql.query(`SELECT COUNT(DISTINCT id) AS found FROM ${writeCheckTable(kind)} WHERE id <= ${last}`);
+  return Number(row?.['found']);
+}

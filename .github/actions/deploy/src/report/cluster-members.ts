@@ -1,0 +1,57 @@
+import { compareAddresses } from '#compiler/contract/address.ts';
+import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
+import type { BackendRow, FrontendRow } from '../planner/world/world.ts';
+import type { ClusterSurvey } from '../remote/starrocks/survey-types.ts';
+import type { NodeState } from './machine-table.ts';
+
+/** The members of a cluster, and what is known of the replicas of its tables. */
+export interface ClusterMembers
+  extends Pick<ClusterSurvey, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'> {
+  /** Nodes that did not answer in time, and that no leader shows dead. They are `alive` only if a leader says so. */
+  readonly silent?: ReadonlySet<MemberRow>;
+}
+
+export type MemberRow = FrontendRow | BackendRow;
+
+export function memberState(row: MemberRow, { silent }: Pick<ClusterMembers, 'silent'>): NodeState {
+  if (silent?.has(row) === true) return row.alive ? 'slow' : 'unknown';
+  return row.alive ? 'up' : 'down';
+}
+
+/** The nodes with one address. */
+export interface MachineMembers {
+  readonly address: string;
+  readonly frontend: FrontendRow | null;
+  readonly backends: readonly BackendRow[];
+  readonly compute_nodes: readonly BackendRow[];
+}
+
+/** Groups the members by address: first those with an FE, then by address. */
+export function membersByMachine({
+  frontends,
+  backends,
+  compute_nodes,
+}: Pick<ClusterMembers, 'frontends' | 'backends' | 'compute_nodes'>): MachineMembers[] {
+  const all = [...frontends, ...backends, ...compute_nodes].map(({ host }) => host);
+  const machines = [...new Set(all)].map(address => ({
+    address,
+    frontend: frontends.find(({ host }) => host === address) ?? null,
+    backends: backends.filter(({ host }) => host === address),
+    compute_nodes: compute_nodes.filter(({ host }) => host === address),
+  }));
+  const rank = ({ frontend }: MachineMembers): number => (frontend === null ? 1 : 0);
+  return machines.sort((a, b) => rank(a) - rank(b) || compareAddresses(a.address, b.address));
+}
+
+type Nodes = Pick<ClusterSurvey, 'frontends' | 'backends' | 'compute_nodes'>;
+
+/** Returns the releases that nodes run, with the addresses. */
+export function hostsByRelease({ frontends, backends, compute_nodes }: Nodes): Map<string, string[]> {
+  const found = new Map<string, string[]>();
+  for (const { version, host } of [...frontends, ...backends, ...compute_nodes]) {
+    if (version === null) continue;
+    const release = releaseWithoutBuild(version);
+    found.set(release, [...new Set([...(found.get(release) ?? []), host])]);
+  }
+  return found;
+}

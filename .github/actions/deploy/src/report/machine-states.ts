@@ -1,0 +1,178 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { newBackendRow, newFrontendRow } from '../planner/world/build-world.ts';
+import { type ClusterNode, isComputeNode, neverRan, readOnlyView } from '../planner/world/cluster-view.ts';
+import { majority } from '../planner/world/gates.ts';
+import { isTimedOutAnswer } from '../planner/world/liveness.ts';
+import { type BackendRow, type FrontendRow, type Known, unknown, type World } from '../planner/world/world.ts';
+import { tabletHealthOf } from '../remote/starrocks/replicas.ts';
+import type { LowReplicaTables } from '../remote/starrocks/survey-types.ts';
+import {
+  type ClusterMembers,
+  hostsByRelease,
+  type MachineMembers,
+  type MemberRow,
+  memberState,
+  membersByMachine,
+} from './cluster-members.ts';
+import {
+  type FailureEffect,
+  type FailureSeverity,
+  isLeaderUnknown,
+  type MachineState,
+  type NodeCount,
+} from './machine-table.ts';
+
+export const machineStates = (seen: ClusterMembers): MachineState[] =>
+  membersByMachine(seen).map(machine => {
+    const { address, frontend, backends, compute_nodes } = machine;
+    // The row of a dead BE keeps its last numbers, even if its disk has filled up since.
+    const used = backends
+      .filter(({ alive }) => alive)
+      .map(({ raw }) => Number.parseFloat(raw['MaxDiskUsedPct'] ?? ''))
+      .filter(Number.isFinite);
+    const [bes, cns] = [countNodes('BE', backends, seen), countNodes('CN', compute_nodes, seen)];
+    return {
+      address,
+      fe: frontend === null ? null : frontendState(frontend, seen),
+      nodes: bes ?? cns,
+      ...(bes !== null && cns !== null && { compute_nodes: cns }),
+      releases: [...hostsByRelease({ frontends: frontend === null ? [] : [frontend], backends, compute_nodes }).keys()],
+      disk_percent: used.length === 0 ? null : Math.max(...used),
+      if_it_fails: failureEffect(machine, seen),
+    };
+  });
+
+const ROLE = { LEADER: 'leader', FOLLOWER: 'follower', OBSERVER: 'observer' } as const;
+
+function frontendState(row: FrontendRow, seen: ClusterMembers): MachineState['fe'] {
+  const state = memberState(row, seen);
+  return state === 'up' ? ROLE[row.role] : state;
+}
+
+function countNodes(kind: NodeCount['kind'], rows: readonly BackendRow[], seen: ClusterMembers): NodeCount | null {
+  if (rows.length === 0) return null;
+  const silent = rows.map(row => memberState(row, seen)).find(state => state === 'slow' || state === 'unknown');
+  return { kind, count: rows.length, alive: rows.filter(({ alive }) => alive).length, ...(silent && { silent }) };
+}
+
+/** `alive` is also false for an FE that did not confirm the leader in time. `raw` has the leader's own value. */
+const isAliveForLeader = (row: MemberRow | null): boolean => row !== null && (row.alive || row.raw['Alive'] === 'true');
+
+/** Whether the node has been deployed, and its row or its own answer shows if it runs. */
+const hasKnownState = (node: ClusterNode): boolean => !neverRan(node) && (node.row !== null || node.answers !== null);
+
+/** Returns the machines of a declared cluster, also while it has no leader. Leaves out nodes that never ran. */
+export function declaredMachineStates(
+  desired: ClusterJson,
+  world: World,
+  thin_tables: Known<LowReplicaTables> = unknown('not asked'),
+): MachineState[] {
+  const v = readOnlyView(desired, world);
+  // Machines that left while they were down may run again: the cluster does not know their nodes.
+  const isMember = (node: ClusterNode): boolean => v.rows === null || node.row !== null;
+  const isLate = (node: ClusterNode): boolean => isTimedOutAnswer(world.answers[node.key]);
+  const silent = new Set<MemberRow>();
+  const asItAnswers = <R extends MemberRow>(node: ClusterNode, row: R): R => {
+    const shown = { ...row, alive: node.answers ?? isAliveForLeader(node.row) };
+    if (node.row === null ? node.answers === null : shown.alive && isLate(node)) silent.add(shown);
+    return shown;
+  };
+  // Without a leader there are no rows. Unreached machines are still shown if other nodes prove that a cluster exists.
+  const isLeaderless =
+    v.rows === null && [...v.frontends, ...v.backends].some(node => hasKnownState(node) || isLate(node));
+  const isShown = (node: ClusterNode): boolean =>
+    hasKnownState(node) || isLate(node) || (isLeaderless && node.machine === null);
+  const frontends = [...v.frontends, ...v.leavingFrontends.filter(isMember)].filter(isShown).map(node => {
+    const { host, service, row } = node;
+    const role = service.role === 'observer' ? 'OBSERVER' : 'FOLLOWER';
+    const known = row ?? newFrontendRow(host.address, service.ports.edit_log_port, role, '');
+    return asItAnswers(node, known);
+  });
+  const nodes = [...v.backends, ...v.leavingBackends.filter(isMember)].filter(isShown).map(node => {
+    const known = node.row ?? newBackendRow(node.host.address, node.service.ports.heartbeat_service_port);
+    return { node, row: asItAnswers(node, known) };
+  });
+  return machineStates({
+    led: v.rows?.leader != null,
+    frontends,
+    thin_tables,
+    silent,
+    backends: nodes.filter(({ node }) => !isComputeNode(node)).map(({ row }) => row),
+    compute_nodes: nodes.filter(({ node }) => isComputeNode(node)).map(({ row }) => row),
+    tablets: v.rows === null ? unknown('not asked') : tabletHealthOf(v.rows),
+  });
+}
+
+const WORST_FIRST: readonly FailureSeverity[] = ['outage', 'loads', 'unknown', 'pause', 'none'];
+
+/** Returns the worst that happens if this machine fails now. */
+export function failureEffect(machine: MachineMembers, seen: ClusterMembers): FailureEffect {
+  const nodes = [
+    ...(machine.frontend === null ? [] : [machine.frontend]),
+    ...machine.backends,
+    ...machine.compute_nodes,
+  ];
+  if (nodes.every(row => memberState(row, seen) === 'down')) return { severity: 'none', why: 'it is down already' };
+  if (nodes.every(({ alive }) => !alive)) return { severity: 'unknown', why: 'not known: no answer' };
+  if (isLeaderUnknown(seen.frontends.map(row => memberState(row, seen))))
+    return { severity: 'unknown', why: 'not known: no FE answers' };
+  if (!seen.led) return { severity: 'outage', why: 'no FE leads even now' };
+  const all = [...effectOnFrontends(machine, seen), ...effectOnBackends(machine, seen)];
+  const [worst] = all.sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
+  return worst ?? { severity: 'none', why: 'nothing stops' };
+}
+
+function effectOnFrontends({ frontend }: MachineMembers, { frontends }: ClusterMembers): FailureEffect[] {
+  // Observers do not vote, and an FE that has never joined does not count (seen on a real FE).
+  const voters = frontends.filter(({ role, join }) => role !== 'OBSERVER' && join);
+  const isVoter = frontend !== null && voters.includes(frontend);
+  if (!isVoter || !frontend.alive) return [];
+  const left = voters.filter(({ alive }) => alive).length - 1;
+  if (voters.length === 1) return [{ severity: 'outage', why: 'outage: no other FE can lead' }];
+  if (left < majority(voters.length))
+    return [{ severity: 'outage', why: `outage: ${left} of ${voters.length} voting FEs left` }];
+  return frontend.role === 'LEADER' ? [{ severity: 'pause', why: '2 to 3 s without a leader' }] : [];
+}
+
+function effectOnBackends(machine: MachineMembers, seen: ClusterMembers): FailureEffect[] {
+  const { backends, compute_nodes } = seen;
+  const here = [...machine.backends, ...machine.compute_nodes].filter(({ alive }) => alive);
+  if (here.length === 0) return [];
+  // A compute node cannot stand in for a BE, which holds the data.
+  const [name, alike] = machine.backends.length > 0 ? ['BEs', backends] : ['CNs', [...backends, ...compute_nodes]];
+  const others = alike.filter(({ host, alive }) => alive && host !== machine.address);
+  if (others.length === 0) return [{ severity: 'outage', why: `outage: no other ${name} run` }];
+  return machine.backends.some(({ tablet_num }) => tablet_num > 0)
+    ? [...effectOnLowReplicaTables(seen), ...effectOnUnhealthyTablets(machine, seen)]
+    : [];
+}
+
+function effectOnLowReplicaTables({ thin_tables }: ClusterMembers): FailureEffect[] {
+  if (!thin_tables.known) return [{ severity: 'unknown', why: 'not known: tables not seen' }];
+  const { one_replica, two_replicas, cut } = thin_tables.value;
+  const count = (tables: readonly string[]): string => `${plural(tables.length, 'table')}${cut ? ' or more' : ''}`;
+  if (one_replica.length > 0) return [{ severity: 'outage', why: `outage of up to ${count(one_replica)}` }];
+  // A load needs more than half of the replicas (write_quorum MAJORITY).
+  return two_replicas.length > 0 ? [{ severity: 'loads', why: `no loads into ${count(two_replicas)}` }] : [];
+}
+
+/** The replicas of unhealthy tablets were not read, so only a dead BE shows that some are missing. */
+function effectOnUnhealthyTablets(
+  { address }: MachineMembers,
+  { tablets, thin_tables, backends }: ClusterMembers,
+): FailureEffect[] {
+  if (!tablets.known) return [{ severity: 'unknown', why: 'not known: replicas not seen' }];
+  const unhealthy = tablets.value.unhealthy - (tablets.value.own_unhealthy ?? 0);
+  if (unhealthy === 0) return [];
+  const dead = backends.filter(({ host, alive, tablet_num }) => !alive && tablet_num > 0 && host !== address);
+  // No machine has two replicas of a tablet.
+  const missing = new Set(dead.map(({ host }) => host)).size;
+  const fewest = thin_tables.known && thin_tables.value.two_replicas.length > 0 ? 2 : 3;
+  const down = dead.length === 1 ? 'a BE is down' : `${dead.length} BEs are down`;
+  if (missing + 1 >= fewest) return [{ severity: 'outage', why: `outage possible: ${down}` }];
+  if (missing > 0) return [{ severity: 'loads', why: `loads may fail: ${down}` }];
+  if (backends.some(({ system_decommissioned }) => system_decommissioned))
+    return [{ severity: 'unknown', why: 'not known while a BE drains' }];
+  return [{ severity: 'unknown', why: `not known: ${plural(unhealthy, 'unhealthy tablet')}` }];
+}

@@ -1,0 +1,81 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import type { RunOutcome } from '#deploy/report/run-report.ts';
+import { program } from '../../program.ts';
+
+/** The Action as a runner starts it, from source. */
+function action(
+  inputs: Readonly<Record<string, string>>,
+  cwd = '.',
+): { readonly code: number | null; readonly said: string } {
+  const env = Object.fromEntries(Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value]));
+  const { status, stdout, stderr } = spawnSync(process.execPath, program(), {
+    cwd,
+    encoding: 'utf8',
+    env: { PATH: process.env['PATH'], ...env },
+  });
+  return { code: status, said: stdout + stderr };
+}
+
+describe('the Action', () => {
+  it('says as an annotation which input it lacks', () => {
+    const { code, said } = action({ mode: 'deploy' });
+    expect(code, said).toBe(1);
+    expect(said, said).toMatch(/^::error.*::.*The input ssh-key is empty: is the secret set/m);
+    expect(said).not.toMatch(/^ {4}at /m);
+  });
+
+  it('hides a secret before it does anything else', () => {
+    const { said } = action({ mode: 'deploy', 'ssh-key': 'no key at all', generated: '/nowhere' });
+    expect(said).toMatch(/^::add-mask::no key at all$/m);
+    expect(said).toMatch(/^::error.*E_NO_GENERATED/m);
+  });
+
+  it('checks every cluster of a repository, and names both that claim one machine', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-action-'));
+    mkdirSync(join(folder, '.git'));
+    try {
+      for (const name of ['production', 'staging']) {
+        mkdirSync(join(folder, 'clusters', name), { recursive: true });
+        writeFileSync(
+          join(folder, 'clusters', name, 'cluster.yaml'),
+          `cluster: ${name}\nstarrocks: { version: 4.1.8 }\nmaster_host: 192.0.2.1\ndefault_replication_num: 1\nhosts: [192.0.2.1]\n`,
+        );
+      }
+      const { code, said } = action({ mode: 'check' }, folder);
+      expect(code, said).toBe(1);
+      for (const [one, other] of [
+        ['production', 'staging'],
+        ['staging', 'production'],
+      ])
+        expect(said).toMatch(
+          new RegExp(`^::error.*file=clusters/${one}/cluster.yaml,line=5.* ${one} \\(.* and ${other} \\(`, 'm'),
+        );
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+  });
+});
+
+/** Complete, or this does not compile. */
+const outcomes: Readonly<Record<RunOutcome, true>> = {
+  superseded: true,
+  locked: true,
+  converged: true,
+  unchanged: true,
+  changed: true,
+  differs: true,
+  draining: true,
+  refused: true,
+  failed: true,
+};
+
+it('action.yml names every outcome that the output may have', () => {
+  const { outputs } = parse(readFileSync('.github/actions/deploy/action.yml', 'utf8'));
+  const named = [...outputs.outcome.description.matchAll(/`([a-z]+)`/g)].map(([, name]) => name);
+  expect(named.toSorted()).toEqual(Object.keys(outcomes).toSorted());
+});

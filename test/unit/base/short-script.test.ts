@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { minifyScript, shellQuote } from '#deploy/base/shell-text.ts';
+import observeScript from '#deploy/remote/machine/observe.sh';
+import { SESSION_SCRIPT } from '#deploy/remote/machine/session.ts';
+
+it('a shorter script lacks indentation, and the lines that are empty or only comments', () => {
+  expect(minifyScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe("if x; then\necho '#c' # d\nfi\n");
+});
+
+it('both scripts of a session fit into one command of a small SSH server, with 2000 bytes of arguments', () => {
+  const scripts = [SESSION_SCRIPT, minifyScript(observeScript)].map(shellQuote).join(' ');
+  expect(Buffer.byteLength(scripts)).toBeLessThan(33_000);
+});

@@ -1,0 +1,268 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
+import { parseBackupManifest } from '#deploy/features/backup/starrocks/manifest.ts';
+import { snapshotName } from '#deploy/features/backup/starrocks/snapshot-job.ts';
+import {
+  bucketFor,
+  clusterWithBucket,
+  desired,
+  fe,
+  locked,
+  locks,
+  manifests,
+  own,
+  play,
+  run,
+  secrets,
+  starrocks,
+} from './cluster-with-bucket.ts';
+
+clusterWithBucket();
+
+describe('a backup', () => {
+  it('holds every database, what StarRocks leaves out, the rows, and last a manifest', async () => {
+    const report = await run();
+    expect([report.outcome, report.problems, report.headline]).toEqual([
+      'changed',
+      [],
+      expect.stringMatching(/^backed up 2 databases with 3 tables to s3:\/\/starrocks\/test-\d+, as \d{8}T\d{6}Z$/),
+    ]);
+    const [manifest] = await manifests();
+    expect(manifest).toMatchObject({
+      cluster: desired.cluster,
+      missing: [],
+      databases: {
+        sales: { tables: ['orders', 'items'], timestamp: '2026-12-24-01-00-00-123' },
+        hr: { tables: ['people'] },
+      },
+    });
+    expect(own().join('\n')).toMatch(/definitions\.json[\s\S]*manifest\.json[\s\S]*rows\.json/);
+  });
+
+  it('begins each copy under the lock, and leaves the machines to deploys while StarRocks works', async () => {
+    await run();
+    expect([locks, locked.size]).toEqual([[2, 2], 0]);
+  });
+
+  it('is only shown by a dry run', async () => {
+    const report = await run({ dryRun: true });
+    expect([report.outcome, report.steps.map(({ title }) => title)]).toEqual([
+      'differs',
+      ['back up sales', 'back up hr', 'back up the metadata of the FEs', 'prove the backup'],
+    ]);
+    expect([fe.statements.filter(sql => /^(BACKUP|CREATE|DROP)/.test(sql)), own()]).toEqual([[], []]);
+  });
+
+  it('tells no secret, whatever StarRocks says about it', async () => {
+    starrocks.refuse = sql => (sql.startsWith('CREATE REPOSITORY') ? `cannot do: ${sql}` : undefined);
+    const report = await run();
+    expect(report.outcome).toBe('refused');
+    expect(JSON.stringify(report)).toContain('cannot do');
+    expect(JSON.stringify(report)).not.toMatch(/sesame/);
+  });
+});
+
+describe('a database that StarRocks refuses', () => {
+  it('is named, and keeps the run from no other one', async () => {
+    starrocks.refuse = sql => (sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined);
+    const report = await run();
+    expect([report.outcome, report.problems.map(({ message }) => message)]).toEqual([
+      'failed',
+      ['The database sales is not in the backup: no healthy replica.'],
+    ]);
+    expect(await manifests()).toMatchObject([{ databases: { hr: {} }, missing: [{ what: 'sales' }] }]);
+  });
+
+  it('because of one table comes without that table', async () => {
+    starrocks.refuse = sql =>
+      /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql) ? 'Table: items can not support backup' : undefined;
+    const report = await run();
+    expect(report.problems.map(({ message }) => message)).toEqual([
+      'The table sales.items is not in the backup: Table: items can not support backup.',
+    ]);
+    expect(await manifests()).toMatchObject([
+      { databases: { sales: { tables: ['orders'] } }, missing: [{ what: 'sales.items' }] },
+    ]);
+  });
+
+  it('leaves no manifest if no other one is there', async () => {
+    starrocks.refuse = sql => (sql.startsWith('BACKUP ') ? 'no healthy replica' : undefined);
+    expect((await run()).outcome).toBe('failed');
+    expect(await manifests()).toEqual([]);
+  });
+});
+
+it('a backup of somebody else is waited for', async () => {
+  starrocks.begin('sales', 'monday', { state: 'UPLOADING' });
+  expect((await run()).outcome).toBe('changed');
+  expect((await manifests())[0]?.databases['sales']?.snapshot).toMatch(/^sales_/);
+});
+
+describe('names beyond ASCII', () => {
+  const tables = async () => (await manifests())[0]?.databases['sales']?.tables;
+  beforeEach(() => {
+    starrocks.databases['sales'] = { orders: 3, 明细: 2, 订单: 1 };
+  });
+
+  it('are in the backup of a leader with UTF-8', async () => {
+    expect([(await run()).problems, await tables()]).toEqual([[], ['orders', '明细', '订单']]);
+  });
+
+  it('are named as missing while the leader would spoil them, and the other tables get a snapshot of their own', async () => {
+    starrocks.encoding = 'ASCII';
+    const report = await run();
+    expect([report.outcome, report.problems]).toMatchObject([
+      'failed',
+      ['明细', '订单'].map(table => ({
+        message: `The table sales.${table} is not in the backup: the leader does not run with UTF-8, and would spoil its names.`,
+        hint: expect.stringContaining('npm run repair -- restart'),
+      })),
+    ]);
+    const sales = { tables: ['orders'], snapshot: expect.stringMatching(/_part$/) };
+    expect(await manifests()).toMatchObject([
+      { databases: { sales }, missing: [{ what: 'sales.明细' }, { what: 'sales.订单' }] },
+    ]);
+  });
+});
+
+it('tables whose names differ only in their case are all in the backup', async () => {
+  starrocks.databases['sales'] = { orders: 3, Orders: 2 };
+  expect((await run()).problems).toEqual([]);
+  expect((await manifests())[0]?.databases['sales']?.tables).toEqual(['orders', 'Orders']);
+});
+
+describe('the counts of rows', () => {
+  const counts = async () => {
+    const text = await bucketFor(desired.cluster).read(`${(await manifests())[0]?.name}/rows.json`);
+    return JSON.parse(text).sales;
+  };
+  const partition = (name: string, IS_TEMP: string) => ({
+    TABLE_NAME: 'orders',
+    PARTITION_NAME: name,
+    PARTITION_ID: '99',
+    VISIBLE_VERSION: '2',
+    DATA_SIZE: '0',
+    REPLICATION_NUM: '3',
+    IS_TEMP,
+  });
+
+  it('are of the moment of the snapshot: without a partition or a load that came seconds later', async () => {
+    starrocks.stuck = database => {
+      if (database !== 'sales') return undefined;
+      starrocks.partitions['sales'] = [partition('p4', '0')];
+      starrocks.databases['sales'] = { orders: 3, items: 5 };
+      return undefined;
+    };
+    expect((await run()).problems).toEqual([]);
+    expect(await counts()).toEqual({ orders: { p1: [4, 3, starrocks.ids['sales.orders']] }, items: {} });
+  });
+
+  it('are not asked of a temporary partition, which would fail those of the others', async () => {
+    starrocks.partitions['sales'] = [partition('overwrite', '1')];
+    starrocks.refuse = sql => (sql.includes('PARTITION (`overwrite`)') ? 'Unknown partition' : undefined);
+    await run();
+    expect(await counts()).toMatchObject({ orders: { p1: [4, 3, expect.any(String)] } });
+  });
+});
+
+describe('a job that hangs', () => {
+  it('because the BEs cannot write ends the run at once, and is cancelled', async () => {
+    starrocks.stuck = (_, state) => (state === 'UPLOADING' ? { error: 'Access Denied.' } : undefined);
+    const report = await run();
+    expect(report.outcome).toBe('failed');
+    expect(report.problems).toMatchSnapshot([{ code: 'E_STORAGE' }]);
+    expect(fe.statements.filter(sql => /^(BACKUP|CANCEL)/.test(sql))).toHaveLength(4);
+    expect(await manifests()).toEqual([]);
+  });
+
+  it('is none whose task has failed once, as long as the bucket grows', async () => {
+    const { snapshotObjects } = BackupBucket.prototype;
+    let readings = 0;
+    const isSlow = () => readings < 10;
+    vi.spyOn(BackupBucket.prototype, 'snapshotObjects').mockImplementation(async function* (
+      this: BackupBucket,
+      name,
+      begin,
+    ) {
+      if (isSlow() && name.startsWith('sales')) yield [{ name: 'large.dat', size: ++readings, etag: '' }];
+      else yield* snapshotObjects.call(this, name, begin);
+    });
+    starrocks.stuck = (of, state) =>
+      of === 'sales' && state === 'UPLOADING' && isSlow() ? { error: 'SlowDown' } : undefined;
+    expect((await run()).problems).toEqual([]);
+    expect([readings, fe.statements.filter(sql => sql.startsWith('CANCEL'))]).toEqual([10, []]);
+  });
+
+  it('in one database keeps the run from no other one', async () => {
+    starrocks.stuck = (of, state) => (of === 'sales' && state === 'UPLOADING' ? { error: 'disk broken' } : undefined);
+    expect((await run()).problems).toMatchObject([
+      { message: 'The database sales is not in the backup: disk broken.' },
+    ]);
+    expect(await manifests()).toMatchObject([{ databases: { hr: {} }, missing: [{ what: 'sales' }] }]);
+  });
+
+  it.each(['PENDING', 'UPLOADING'])('without an error in %s is given up in the end', async still => {
+    starrocks.stuck = (database, state) => (database === 'sales' && state === still ? { error: '' } : undefined);
+    expect((await run()).problems).toMatchObject([
+      { message: expect.stringContaining(`it has stayed in ${still} without`) },
+    ]);
+    expect(starrocks.jobs.get('sales')?.State).toBe('CANCELLED');
+  });
+
+  it('since the metadata came back from a backup is cancelled, and that of a person is named', async () => {
+    const old = snapshotName('sales', new Date(0), false);
+    starrocks.begin('sales', old);
+    starrocks.begin('hr', 'monday');
+    starrocks.stuck = of =>
+      [old, 'monday'].includes(starrocks.jobs.get(of)?.SnapshotName ?? '') ? { error: '' } : undefined;
+    expect((await run()).problems).toMatchObject([
+      {
+        message: expect.stringContaining('the backup monday is in the way'),
+        hint: expect.stringContaining('CANCEL BACKUP FROM hr'),
+      },
+    ]);
+    expect(fe.statements.filter(sql => sql.startsWith('CANCEL'))).toEqual(['CANCEL BACKUP FROM `sales`']);
+    expect(await manifests()).toMatchObject([{ databases: { sales: {} }, missing: [{ what: 'hr' }] }]);
+  });
+
+  it('because another FE leads now is begun again under a new name', async () => {
+    let times = 0;
+    starrocks.stuck = (database, state) => {
+      if (database !== 'sales' || state !== 'UPLOAD_INFO') return undefined;
+      return fe.statements.filter(sql => sql.startsWith('BACKUP SNAPSHOT `sales`')).length === 1 && ++times > 0
+        ? { error: '' }
+        : undefined;
+    };
+    expect((await run()).outcome).toBe('changed');
+    expect(times).toBeGreaterThan(1);
+    expect(fe.statements.filter(sql => sql.startsWith('BACKUP SNAPSHOT `sales`'))).toHaveLength(2);
+  });
+});
+
+it('no copy begins while a deploy runs, and the run names that deploy', async () => {
+  play.deploys = true;
+  const report = await run();
+  expect(report).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_LOCKED' }] });
+  expect(report.problems[0]?.message).toContain('deploy 7 (bob');
+  expect([locks, await manifests()]).toEqual([[], []]);
+});
+
+it('the keys are never sent to a release that writes them into its log', async () => {
+  play.release = '3.5.7-0fee310';
+  expect(await run()).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_BACKUP' }] });
+  expect(fe.statements.filter(sql => sql.includes('REPOSITORY') || sql.includes('sesame'))).toEqual([]);
+});
+
+it('a bucket that refuses the keys is named before StarRocks begins anything', async () => {
+  secrets.BACKUP_KEY = 'wrong-secret-key';
+  const report = await run().finally(() => {
+    secrets.BACKUP_KEY = 'sesame-street';
+  });
+  expect(report).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_STORAGE' }] });
+  expect(fe.statements.filter(sql => /^(BACKUP|CREATE|DROP)/.test(sql))).toEqual([]);
+});
+
+it('a backup of another release of this program is left out, and no error', () => {
+  expect([parseBackupManifest('{"format":2}'), parseBackupManifest('no JSON')]).toEqual([null, null]);
+  expect(snapshotName('a', new Date(0), false)).toBe('a_19700101T000000000Z');
+});

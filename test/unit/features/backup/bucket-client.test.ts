@@ -1,0 +1,140 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { BucketClient } from '#deploy/features/backup/starrocks/bucket-client.ts';
+import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
+import { checkStorage } from '#deploy/remote/starrocks/storage-check.ts';
+import type { VolumeSettings } from '#deploy/remote/starrocks/storage-volume.ts';
+import { type S3Server, startS3 } from '../../../sandbox/s3.ts';
+import { dial } from '../../remote/starrocks/fake-fe.ts';
+
+let s3: S3Server;
+let isAway: () => boolean;
+beforeAll(async () => {
+  s3 = await startS3({ address: '127.0.0.1', port: 0 });
+});
+afterAll(() => s3.stop());
+beforeEach(() => {
+  s3.fault = () => undefined;
+  isAway = () => false;
+});
+
+const machine: MachineRoute = {
+  address: '10.0.0.1',
+  clock_skew_ms: 0,
+  forward: (_, port) => (isAway() ? Promise.reject(new Error('connection refused')) : dial(port)),
+};
+
+const settingsOf = (folder: string, properties = {}, secrets = {}): VolumeSettings => ({
+  location: `s3://starrocks/${folder}`,
+  properties: { 'aws.s3.endpoint': s3.endpoint, ...properties },
+  secrets: { 'aws.s3.access_key': s3.keys.access_key, 'aws.s3.secret_key': s3.keys.secret_key, ...secrets },
+});
+const clientOf = (settings: VolumeSettings) =>
+  new BucketClient(settings, { machines: () => [machine], timeoutMs: 30_000, pausesMs: [1, 1, 1] });
+const tried = (settings: VolumeSettings) => checkStorage(machine, settings, { key: 'backup', timeoutMs: 30_000 });
+
+async function namesIn(client: BucketClient): Promise<string[]> {
+  const found: string[] = [];
+  for await (const page of client.objects('')) found.push(...page.map(({ name }) => name));
+  return found;
+}
+
+it.each(['prod+dr', 'cluster#1', 'my%20cluster', 'ü=,@'])('objects in the folder %s are found again', async folder => {
+  const client = clientOf(settingsOf(folder));
+  await client.write('a/b.json', 'text');
+  expect(s3.objects()).toContain(`${folder}/a/b.json._S3rver_object`);
+  expect([await namesIn(client), await client.folders(''), String(await client.read('a/b.json'))]).toEqual([
+    ['a/b.json'],
+    ['a'],
+    'text',
+  ]);
+  await client.delete(['a/b.json']);
+  expect(await namesIn(client)).toEqual([]);
+});
+
+describe('a fault of the bucket', () => {
+  const times = (count: number) => {
+    let left = count;
+    return () => left-- > 0;
+  };
+
+  it('that passes is waited out, whether it is busy or away', async () => {
+    const settings = settingsOf('passing');
+    let isBusy = times(1);
+    s3.fault = () => (isBusy() ? 503 : undefined);
+    await tried(settings);
+    const client = clientOf(settings);
+    isBusy = times(1);
+    await client.write('one', 'text');
+    isAway = times(3);
+    await client.write('two', 'text');
+    expect(await namesIn(client)).toEqual(['one', 'two']);
+  });
+
+  it('that stays ends the request, without a word about keys', async () => {
+    const client = clientOf(settingsOf('lasting'));
+    await client.write('one', 'text');
+    s3.fault = () => 503;
+    await expect(client.write('two', 'text')).rejects.toMatchObject({
+      problem: { code: 'E_STORAGE', hint: expect.stringContaining('It was asked several times') },
+    });
+  });
+
+  it('that is a refusal is not repeated', async () => {
+    let asked = 0;
+    s3.fault = () => (++asked > 0 ? 403 : undefined);
+    await expect(clientOf(settingsOf('refused')).write('one', 'text')).rejects.toThrow('403');
+    expect(asked).toBe(1);
+  });
+
+  it('never makes a list look empty', async () => {
+    s3.fault = () => 200;
+    await expect(namesIn(clientOf(settingsOf('proxy')))).rejects.toThrow('refuses to list');
+  });
+});
+
+describe('a login', () => {
+  /** Returns the session tokens of the requests of a backup. */
+  async function tokensOf(settings: VolumeSettings): Promise<unknown[]> {
+    const tokens = new Set<unknown>();
+    s3.fault = (_method, _url, headers) => void tokens.add(headers['x-amz-security-token']);
+    await tried(settings);
+    await clientOf(settings).write('one', 'text');
+    return [...tokens];
+  }
+
+  it('with a session token sends it', async () => {
+    expect(await tokensOf(settingsOf('token', {}, { 'aws.s3.session_token': 'for-today' }))).toEqual(['for-today']);
+  });
+
+  const role = { 'aws.s3.iam_role_arn': 'arn:aws:iam::1:role/backup', 'aws.s3.external_id': 'ours' };
+
+  it('with a role takes it with the keys, and names a refusal', async () => {
+    const sts = createServer(async (request, response) => {
+      const form = new URLSearchParams(await text(request));
+      const isSigned = /Credential=of-a-person\/.*\/sts\//.test(request.headers.authorization ?? '');
+      const isTrusted =
+        isSigned && form.get('RoleArn') === role['aws.s3.iam_role_arn'] && form.get('ExternalId') === 'ours';
+      const keys = `<AccessKeyId>${s3.keys.access_key}</AccessKeyId><SecretAccessKey>${s3.keys.secret_key}</SecretAccessKey>`;
+      response.statusCode = isTrusted ? 200 : 403;
+      response.end(isTrusted ? `${keys}<SessionToken>of-the-role</SessionToken>` : '<Code>AccessDenied</Code>');
+    }).listen(0, '127.0.0.1');
+    await once(sts, 'listening');
+    const properties = { ...role, 'aws.s3.sts.endpoint': `http://127.0.0.1:${(sts.address() as AddressInfo).port}` };
+    const person = { 'aws.s3.access_key': 'of-a-person' };
+    try {
+      expect(await tokensOf(settingsOf('role', properties, person))).toEqual(['of-the-role']);
+      const stranger = settingsOf('role', { ...properties, 'aws.s3.external_id': 'theirs' }, person);
+      await expect(clientOf(stranger).find('one')).rejects.toThrow(/cannot take the role arn.* 403 \(AccessDenied\)/);
+    } finally {
+      sts.close();
+    }
+  });
+
+  it('of the machines themselves leaves the keys to this program, without their role', async () => {
+    expect(await tokensOf(settingsOf('own', { ...role, 'aws.s3.use_instance_profile': 'true' }))).toEqual([undefined]);
+  });
+});

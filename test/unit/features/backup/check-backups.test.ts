@@ -1,0 +1,211 @@
+import { describe, expect, it } from 'vitest';
+import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
+import { backupMetricRules } from '#deploy/features/backup/backup-metrics.ts';
+import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
+import { backupListText } from '#deploy/features/backup/list-backups.ts';
+import { runBackupProof } from '#deploy/features/backup/prove-backup.ts';
+import type { Backup } from '#deploy/features/backup/starrocks/manifest.ts';
+import { checkSnapshotFiles } from '#deploy/features/backup/starrocks/snapshot-files.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import {
+  bucketFor,
+  clusterWithBucket,
+  desired,
+  fe,
+  gap,
+  manifests,
+  nobody,
+  optionsOf,
+  play,
+  quick,
+  restored,
+  run,
+  s3,
+  starrocks,
+} from './cluster-with-bucket.ts';
+
+clusterWithBucket();
+
+async function backUp(): Promise<Backup> {
+  expect((await run()).problems).toEqual([]);
+  const [newest] = await manifests();
+  if (newest === undefined) throw new Error('no backup');
+  return newest;
+}
+
+const inSales = ({ databases }: Backup, files: string) => new RegExp(`__ss_${databases['sales']?.snapshot}/.*${files}`);
+const inFolder = ({ name }: Backup, files: string) => new RegExp(`${play.folder}/.*${name}/${files}`);
+const DATA = String.raw`\.dat\.`;
+const options = () => optionsOf(new AbortController().signal, false, nobody);
+const findings = async () =>
+  (await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options()))).findings;
+const restores = () => fe.statements.filter(sql => sql.startsWith('RESTORE'));
+
+describe('the nightly check', () => {
+  it.each([
+    ['a data file is gone', (one: Backup) => s3.lose(inSales(one, DATA)), /in sales\.orders, \w+_0\.dat is missing/],
+    ['a data file has other bytes', (one: Backup) => s3.overwrite(inSales(one, DATA)), /\.dat has changed/],
+    ['__meta is gone', (one: Backup) => s3.lose(inSales(one, '__meta')), /in sales, __meta is missing/],
+    ['its metadata is gone', (one: Backup) => s3.lose(inFolder(one, 'metadata')), /enc\.00000 is missing/],
+    ['its list is spoilt', (one: Backup) => s3.overwrite(inFolder(one, 'files/hr')), /files of hr cannot be read/],
+    ['its manifest is spoilt', (one: Backup) => s3.overwrite(inFolder(one, 'manifest.json')), /json has changed/],
+    ['its manifest is gone with the copy', (one: Backup) => s3.lose(inFolder(one, 'manifest')), /has no copy/],
+  ])('fails the run and marks an older backup if %s', async (_, spoil, why) => {
+    const old = await backUp();
+    spoil(old);
+    const report = await run();
+    expect(report).toMatchObject({
+      outcome: 'failed',
+      problems: [{ code: 'E_ROWS_LOST', message: expect.stringMatching(why) }],
+    });
+    const [, marked] = await manifests();
+    expect(marked).toMatchObject({ name: old.name, damaged: { by: 'check', why: expect.stringMatching(why) } });
+  });
+
+  it('keeps a whole backup in the place of a damaged one, fails only once, and sees files that are back', async () => {
+    play.keep = 3;
+    await backUp();
+    const spoilt = await backUp();
+    const bringBack = s3.lose(inSales(spoilt, DATA));
+    await run();
+    const next = await run();
+    expect([next.problems, next.advice]).toEqual([[], [expect.stringContaining(`${spoilt.name} does not count`)]]);
+    expect(await manifests()).toHaveLength(4);
+    bringBack();
+    play.keep = 4;
+    expect((await run()).advice).toContain(`The backup ${spoilt.name} has all its files again.`);
+    expect((await manifests()).filter(({ damaged }) => damaged)).toEqual([]);
+  });
+});
+
+describe('a new backup', () => {
+  it('knows the id of its cluster, and every object', async () => {
+    expect(await backUp()).toMatchObject({
+      format: 2,
+      cluster_id: play.id,
+      databases: { sales: { files: { objects: 7, gaps: [] } } },
+      objects: expect.arrayContaining([{ name: 'rows.json', size: expect.any(Number), etag: expect.any(String) }]),
+    });
+  });
+
+  it.each([
+    ['its data files', DATA, 'in sales.orders, the data files of the partition p1 are missing'],
+    ['its tablets', '__idx_', 'in sales.orders, the tablet'],
+  ])('that lost %s before they were listed fails, and pushes out no other', async (_, files, why) => {
+    play.keep = 1;
+    const good = await backUp();
+    const lose = () =>
+      s3.lose(new RegExp(`${play.folder}/.*__ss_(?!${good.databases['sales']?.snapshot})sales.*${files}`));
+    const report = await run({ onProgress: ({ doing }) => void (doing === 'listing the files of sales' && lose()) });
+    expect(report).toMatchObject({ outcome: 'failed', problems: [{ message: expect.stringContaining(why) }] });
+    expect((await manifests()).map(({ damaged }) => damaged?.by)).toEqual(['check', undefined]);
+  });
+
+  it.each([DATA, '__idx_'])('that loses %s right before its proof fails without a RESTORE', async files => {
+    const lose = () => s3.lose(new RegExp(`${play.folder}/.*${files}`));
+    const report = await run({ onProgress: ({ doing }) => void (doing?.startsWith('choosing tables') && lose()) });
+    expect([report.outcome, report.problems, restores()]).toMatchObject(['failed', [{ code: 'E_ROWS_LOST' }], []]);
+    expect(await manifests()).toMatchObject([{ proven: false, damaged: { by: 'check' } }]);
+  });
+
+  it('whose proof loses rows stays marked, although it has all its files', async () => {
+    starrocks.losesRows = true;
+    await run();
+    starrocks.losesRows = false;
+    await run();
+    expect((await manifests()).map(({ damaged }) => damaged?.by)).toEqual([undefined, 'restore']);
+  });
+
+  it('that the bucket does not list is no success', async () => {
+    let writes = 0;
+    const hide = () => s3.lose(new RegExp(`${play.folder}/.*/manifest\\.`));
+    s3.fault = (method, url) => {
+      if (method === 'PUT' && url.includes('/manifest.')) writes++;
+      else if (writes === 2) hide();
+      return undefined;
+    };
+    expect(await run()).toMatchObject({
+      outcome: 'failed',
+      problems: [{ code: 'E_STORAGE', message: expect.stringContaining('the bucket does not list it') }],
+    });
+  });
+});
+
+describe('before a restore', () => {
+  it('a lost file is told with the newest backup that has the table, and StarRocks begins nothing', async () => {
+    const [good, spoilt] = [await backUp(), await backUp()];
+    s3.lose(inSales(spoilt, String.raw`\.dcgs_snapshot`));
+    fe.statements.length = 0;
+    const report = await restored({ what: 'sales.orders' });
+    expect([report.problems, restores()]).toMatchObject([
+      [{ code: 'E_ROWS_LOST', hint: expect.stringContaining(`add \`--from ${good.name}\``) }],
+      [],
+    ]);
+    expect((await manifests())[0]?.damaged?.why).toMatch(/^in sales\.orders, \d+\.dcgs_snapshot is missing$/);
+    expect((await restored({ what: 'sales.orders', from: good.name })).problems).toEqual([]);
+  });
+
+  it('the damage of another table is no reason to refuse', async () => {
+    s3.lose(inSales(await backUp(), DATA));
+    expect((await restored({ what: 'sales.items' })).problems).toEqual([]);
+    expect((await restored({ what: 'sales' })).problems).toMatchObject([{ code: 'E_ROWS_LOST' }]);
+  });
+
+  it('the copy stands in for a lost manifest, and the run says so', async () => {
+    s3.lose(inFolder(await backUp(), String.raw`manifest\.json`));
+    expect(await restored({ what: 'hr.people' })).toMatchObject({
+      outcome: 'differs',
+      problems: [],
+      dangers: expect.arrayContaining([expect.stringContaining('is damaged: manifest.json is missing')]),
+    });
+  });
+
+  it('`all` from a backup of some databases says that it is not all', async () => {
+    await run({ databases: ['hr'] });
+    starrocks.databases = {};
+    expect(await restored({ what: 'all' })).toMatchObject({
+      outcome: 'differs',
+      problems: [],
+      dangers: expect.arrayContaining([expect.stringMatching(/was made of hr only\.$/)]),
+    });
+  });
+
+  it('digests that all have changed are those of a copy into a bucket that encrypts', async () => {
+    const backup = await backUp();
+    const { files } = backup.databases['sales'] ?? {};
+    s3.overwrite(inSales(backup, ''));
+    const listed = {
+      bucket: bucketFor(desired.cluster),
+      backup: backup.name,
+      snapshot: backup.databases['sales']?.snapshot ?? '',
+    };
+    expect(files && (await checkSnapshotFiles(listed, files, null))).toEqual({ losses: [], unread: [] });
+  });
+});
+
+describe('a backup that does not count', () => {
+  it('because it is damaged is named by a proof, the list, the status and the alerts', async () => {
+    const backup = await backUp();
+    s3.lose(inSales(backup, '__meta'));
+    for (const _time of ['first', 'again']) {
+      const report = await runBackupProof(options(), { pace: quick, connected: new BackupConnections(options(), gap) });
+      expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
+    }
+    expect(backupListText(await manifests())).toMatch(/3 tables\n {2}DAMAGED: in sales, __meta is missing$/);
+    expect(await findings()).toMatchObject([
+      { found: `that the newest, ${backup.name}, is damaged: in sales, __meta is missing` },
+      { kind: 'no-new-backup', found: 'none' },
+    ]);
+    expect(backupMetricRules(options().desired.cluster, await manifests()).match(/starrocks_\w+/g)).toEqual([
+      'starrocks_incomplete_backup_timestamp_seconds',
+    ]);
+  });
+
+  it('because it lacks a database is named too, while the one before is young enough', async () => {
+    await backUp();
+    starrocks.refuse = sql => (sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined);
+    await run();
+    expect(backupListText(await manifests())).toMatch(/1 table\n {2}WITHOUT sales\n/);
+    expect(await findings()).toMatchObject([{ found: expect.stringMatching(/, lacks sales$/) }]);
+  });
+});

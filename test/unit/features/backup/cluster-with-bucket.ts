@@ -1,0 +1,164 @@
+import { afterAll, afterEach, beforeAll, beforeEach, expect, vi } from 'vitest';
+import { runBackup } from '#deploy/features/backup/back-up.ts';
+import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
+import { type RestoreRequest, runRestore } from '#deploy/features/backup/restore.ts';
+import { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
+import type { Backup } from '#deploy/features/backup/starrocks/manifest.ts';
+import { Connections } from '#deploy/remote/machine/connections.ts';
+import type { MachineSession } from '#deploy/remote/machine/session.ts';
+import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
+import { LiveCluster } from '#deploy/remote/starrocks/live-cluster.ts';
+import { volumeSettings } from '#deploy/remote/starrocks/storage-volume.ts';
+import type { OnProgress } from '#deploy/run/contract.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import type { RunOptions } from '#deploy/run/run-state.ts';
+import { type S3Server, startS3 } from '../../../sandbox/s3.ts';
+import { parseStatement } from '../../../stand-in/fe/statement.ts';
+import { cluster, deployed, emptyMachine } from '../../planner/plan/worlds.ts';
+import { dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';
+import { transcript } from '../../remote/starrocks/transcript.ts';
+import { runOptions } from '../../run/run-options.ts';
+import { FakeBackups } from './fake-backups.ts';
+import { FeDisks } from './fe-disks.ts';
+
+export let s3: S3Server;
+export let fe: FakeFe;
+export let starrocks: FakeBackups;
+export let disks: FeDisks;
+export const locked = new Set<string>();
+/** When jobs were begun, and how many machines were locked then. */
+export const locks: number[] = [];
+
+/** When the FEs were added, in ms. */
+const FOUNDED = Date.parse('2025-06-01T00:00:00Z');
+const rows = transcript('4.1/show-frontends.tsv').map(row =>
+  Object.fromEntries(
+    Object.entries(row).map(([name, value]) => [
+      name,
+      value.replaceAll('10.88.0.1', '10.0.0.').replace(/_\d{13}$/, `_${FOUNDED}`),
+    ]),
+  ),
+);
+const frontendsOf = (version: string) => rows.map(row => ({ ...row, Version: version, ClusterId: play.id }));
+/** `deploys`: another run holds the lock of every machine. `id`: of the cluster. */
+export const play = { release: '', deploys: false, keep: 14, id: '', folder: '' };
+
+/** The stand-in must know what the program says, or a sandbox would test something else. */
+const unknown = new Set<string>();
+const isKnown = (sql: string): boolean => {
+  try {
+    return parseStatement(sql, '4.1.8') !== null;
+  } catch {
+    return false;
+  }
+};
+
+/** Before each test: three machines with a StarRocks of two databases, and an empty folder in a real bucket. */
+export function clusterWithBucket(): void {
+  beforeAll(async () => {
+    unknown.clear();
+    s3 = await startS3({ address: '127.0.0.1', port: 0, keys: { access_key: 'open', secret_key: 'sesame-street' } });
+  });
+  afterAll(async () => {
+    await s3.stop();
+    expect([...unknown].toSorted(), 'statements that the stand-in does not know').toEqual([]);
+  });
+
+  beforeEach(async () => {
+    starrocks = new FakeBackups();
+    s3.fault = () => undefined;
+    disks = new FeDisks(deployed(desired).hosts);
+    Object.assign(play, { release: '4.1.8-70d1c24', deploys: false, keep: 14, id: '1234586577' });
+    play.folder = `test-${++folder}`;
+    fe = await fakeFe(sql => {
+      if (sql.startsWith('BACKUP ')) locks.push(locked.size);
+      const answer = sql === 'SHOW FRONTENDS' ? frontendsOf(play.release) : starrocks.answer(sql);
+      if (sql === 'ALTER SYSTEM CREATE IMAGE' && answer === 'ok') disks.checkpoint();
+      return answer;
+    });
+    const port = Number(new URL(s3.endpoint).port);
+    const asks = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].map(
+      (address): MachineRoute => ({
+        address,
+        clock_skew_ms: 0,
+        forward: host => dial(host === address ? fe.port : port),
+      }),
+    );
+    vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockImplementation(async () => disks.hosts());
+    vi.spyOn(Connections.prototype, 'observe').mockImplementation(async ({ address }) => disks.seen(address));
+    vi.spyOn(Connections.prototype, 'reached').mockImplementation(address => disks.connection(address));
+    vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
+    vi.spyOn(Connections.prototype, 'addresses', 'get').mockReturnValue(asks.map(({ address }) => address));
+    vi.spyOn(Connections.prototype, 'ask').mockImplementation(address => asks.find(one => one.address === address));
+    vi.spyOn(ClusterMachines.prototype, 'locked', 'get').mockImplementation(() => locked);
+    vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
+      locked.add(address);
+      const answer = play.deploys ? { locked: false, owner } : { locked: true, machine: emptyMachine() };
+      return { lock: async () => answer } as unknown as MachineSession;
+    });
+    vi.spyOn(ClusterMachines.prototype, 'release').mockImplementation(async address => void locked.delete(address));
+  });
+
+  afterEach(async () => {
+    vi.restoreAllMocks();
+    // It has no views.
+    for (const sql of fe.statements) if (!isKnown(sql) && !sql.startsWith('CREATE VIEW')) unknown.add(sql);
+    await fe.close();
+    disks.remove();
+    locks.length = 0;
+  });
+}
+
+const owner = { run: 'deploy 7', actor: 'bob', commit: 'c0ffee', since: '2026-12-24T01:00:00Z' };
+export const secrets = { BACKUP_ID: 'open', BACKUP_KEY: 'sesame-street' };
+const { timeouts, ...others } = cluster([{}, {}, {}]);
+export const desired = { ...others, timeouts: { ...timeouts, lock: 0, image: 0 } };
+
+/** Each test has a folder of its own. */
+let folder = 0;
+export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: OnProgress): RunOptions {
+  const backup = {
+    location: `s3://starrocks/${play.folder}`,
+    properties: { 'aws.s3.endpoint': s3.endpoint },
+    secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
+    every: '1d',
+    prove: '7d',
+    keep: play.keep,
+  } as const;
+  const keys = { service_secrets: secrets, secrets: Object.values(secrets) };
+  return runOptions({ ...desired, backup }, { mode: 'backup', dryRun, onProgress, signal, ...keys });
+}
+
+export const quick = { pollMs: 5, stillMs: 100 };
+export const gap = { limitMs: 1000, pauseMs: 20 };
+
+export const nobody: OnProgress = () => undefined;
+
+export async function run(more: Partial<RunOptions> = {}) {
+  const options = { ...optionsOf(new AbortController().signal, false, nobody), ...more };
+  return runBackup(options, { pace: quick, connected: new BackupConnections(options, gap) });
+}
+
+export function restored(wanted: Partial<RestoreRequest>, { dryRun = false, ...more }: Partial<RunOptions> = {}) {
+  const options = { ...optionsOf(new AbortController().signal, dryRun, nobody), mode: 'restore' as const, ...more };
+  return runRestore(
+    options,
+    { what: '', from: '', ...wanted },
+    { pace: quick, connected: new BackupConnections(options, gap) },
+  );
+}
+
+export const bucketFor = (cluster: string) => {
+  const { desired: of, service_secrets = {} } = optionsOf(new AbortController().signal, false, nobody);
+  const { backup } = of.cluster;
+  if (backup === undefined) throw new Error('no bucket');
+  const machines = () => ['10.0.0.1'].flatMap(address => Connections.prototype.ask(address) ?? []);
+  return new BackupBucket(volumeSettings(backup, service_secrets), { machines, cluster, timeoutMs: 5000 });
+};
+
+export const manifests = (): Promise<Backup[]> => {
+  const options = optionsOf(new AbortController().signal, false, nobody);
+  return new BackupConnections(options, gap).bucket.backups();
+};
+
+export const own = () => s3.objects().filter(name => name.startsWith(`${play.folder}/`));

@@ -1,0 +1,183 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import {
+  accountChanges,
+  grantChanges,
+  loginSettingChanges,
+  NO_ACCOUNTS,
+  readAccounts,
+  readLoginSettings,
+} from '#deploy/features/backup/definitions/accounts.ts';
+import { NAME_ONLY_READERS } from '#deploy/features/backup/definitions/definitions.ts';
+import { grantStatement, parseGrantRows } from '#deploy/features/backup/definitions/grants.ts';
+import { readResourceGroups, resourceGroupChanges } from '#deploy/features/backup/definitions/resource-groups.ts';
+import { readRoutineLoads, routineLoadNote } from '#deploy/features/backup/definitions/routine-loads.ts';
+import { type DefinitionChange, sendChangesWithRetry } from '#deploy/features/backup/definitions/send-changes.ts';
+import { readExpiry, showCreateTable } from '#deploy/features/backup/definitions/table-settings.ts';
+import { changedVariables, readVariables } from '#deploy/features/backup/definitions/variables.ts';
+import { createViewChange, hasHiddenPassword } from '#deploy/features/backup/definitions/views.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+
+const recorded = readFileSync('test/stand-in/transcripts/4.1/backup/catalog.txt', 'utf8')
+  .split(/^> /m)
+  .slice(1)
+  .map(block => block.replace(/\n\n.*|\n$/s, '').split('\n'));
+
+/** Answers as the real StarRocks did. */
+function real() {
+  let last = 0;
+  const query = async (statement: string): Promise<SqlRow[]> => {
+    const from = statement.startsWith('SELECT CURRENT_USER') ? last : 0;
+    last = recorded.findIndex(([first], at) => at >= from && first === statement);
+    const [, head = '', ...lines] = recorded[last] ?? [];
+    const columns = head.split('\t');
+    return lines.map(line =>
+      Object.fromEntries(line.split('\t').map((value, at) => [columns[at], value.replaceAll('\\n', '\n')])),
+    );
+  };
+  return { query, close: () => undefined };
+}
+
+const statementsOf = (changes: readonly DefinitionChange[]): string[] =>
+  changes.flatMap(({ statements }) => statements);
+
+/** Returns those that the real StarRocks has not taken. */
+const untried = (statements: readonly string[]): string[] =>
+  statements.filter(
+    one => !recorded.some(([first, answer]) => first === one.replaceAll('\n', '\\n') && answer === undefined),
+  );
+
+describe('what a real StarRocks shows becomes statements that it takes', () => {
+  it('users, roles and all kinds of rights', async () => {
+    const all = await readAccounts(real());
+    const own = (name: string): boolean => /^(root|dep|public)$/.test(name);
+    const present = {
+      ...all,
+      users: all.users.filter(({ name }) => own(name)),
+      roles: all.roles.filter(({ name }) => own(name)),
+      grants: all.grants.filter(({ to }) => own('role' in to ? to.role : to.user.name)),
+    };
+    const statements = statementsOf([...accountChanges(all, present), ...grantChanges(all, present)]);
+    expect([untried(statements), all.otherRights]).toEqual([[], []]);
+    expect(statements).toEqual(
+      expect.arrayContaining([
+        'GRANT INSERT ON TABLE `sales`.`order` TO ROLE `loader`',
+        "GRANT SELECT ON TABLE `sales`.`orders` TO USER 'carl'@'%' WITH GRANT OPTION",
+        'GRANT USAGE ON ALL PIPES IN ALL DATABASES TO ROLE `select`',
+        "CREATE USER IF NOT EXISTS 'ldap'@'%' IDENTIFIED WITH `authentication_ldap_simple` AS 'uid=l,dc=x'",
+      ]),
+    );
+    expect(grantChanges(all, NO_ACCOUNTS).length).toBe(all.grants.length + 10);
+  });
+
+  it('default roles, and no others', async () => {
+    const sql = real();
+    const users = (await readAccounts(sql)).users.filter(({ name }) => name === 'ann');
+    const habits = await readLoginSettings(sql, users);
+    const fresh = habits.map(one => ({ ...one, defaultRoles: [], properties: { catalog: 'default_catalog' } }));
+    const statements = statementsOf(loginSettingChanges(habits, fresh));
+    expect([users[0]?.roles, statements, untried(statements)]).toEqual([
+      ['db_admin', 'analyst'],
+      ["SET DEFAULT ROLE 'analyst' TO 'ann'@'%'", "SET PROPERTY FOR 'ann' 'max_user_connections' = '7'"],
+      [],
+    ]);
+  });
+
+  it('resource groups, also one without a classifier', async () => {
+    const groups = (await readResourceGroups(real())).filter(({ name }) => /^rg_(all|etl|mv)$/.test(name));
+    const statements = statementsOf(resourceGroupChanges(groups, []));
+    expect([statements.length, untried(statements)]).toEqual([3, []]);
+  });
+
+  it('routine loads, without the digit 0 as their escape character', async () => {
+    const statements = (await readRoutineLoads(real(), 'sales')).map(load =>
+      routineLoadNote(load).replace(/.*?: (?=CREATE)|;$/g, ''),
+    );
+    expect([statements.length, untried(statements)]).toEqual([2, []]);
+    expect(statements.join()).not.toContain('escape');
+  });
+
+  it('a materialized view, with no more replicas than there are BEs', async () => {
+    const name = { database: 'sales', table: 'mv_cust' };
+    const view = { ...name, type: 'MATERIALIZED_VIEW', text: await showCreateTable(real(), name) };
+    expect(untried(createViewChange(view, 3).statements)).toEqual([]);
+    expect(createViewChange(view, 1).statements[1]).toContain('"replication_num" = "1"');
+  });
+});
+
+it('keeps the global values of variables that were set, and not those of its own session', async () => {
+  expect(await changedVariables(real(), await readVariables(real()))).toEqual({
+    enable_profile: 'true',
+    query_timeout: '778',
+    time_zone: 'Europe/Berlin',
+    sql_mode: 'ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT',
+  });
+});
+
+it('finds each kind of expiry', async () => {
+  const tables = ['dyn', 'live', 'ttl', 'cond'].map(table => readExpiry(real(), { database: 'aging', table }));
+  expect(await Promise.all(tables)).toEqual([
+    { 'dynamic_partition.enable': 'true' },
+    { partition_live_number: '3' },
+    { partition_ttl: '2 DAY' },
+    { partition_retention_condition: "d >= current_date() - interval 1 month or d = '2020-01-01'" },
+  ]);
+});
+
+it('names the tasks of people, and an external table whose password StarRocks hides', async () => {
+  expect(await NAME_ONLY_READERS['scheduled tasks']?.(real())).toEqual([
+    { what: expect.stringMatching(/^the task nightly /), database: 'sales' },
+  ]);
+  const name = { database: 'reports', table: 'my' };
+  expect(hasHiddenPassword({ ...name, type: 'MYSQL', text: await showCreateTable(real(), name) })).toBe(true);
+});
+
+it('a routine load goes on behind the last offset that it has loaded', () => {
+  const job = { clauses: '', properties: {}, kafka: { kafka_offsets: 'OFFSET_BEGINNING' } };
+  const progress = { 0: '9007199254740993', 1: 'OFFSET_ZERO' };
+  expect(routineLoadNote({ database: 'a', table: 'b', name: 'c', state: 'RUNNING', progress, job })).toContain(
+    "('kafka_offsets' = '9007199254740994,0', 'kafka_partitions' = '0,1')",
+  );
+});
+
+describe('a right', () => {
+  const read = (object: string, Catalog = 'default_catalog') => {
+    const { grants, others } = parseGrantRows([{ Catalog, Grants: `GRANT DROP ON ${object} TO ROLE 'a'` }], {
+      role: 'a',
+    });
+    return [grants.map(grantStatement), others.length];
+  };
+
+  it('keeps the name of its table, whatever that holds', () => {
+    expect(read("TABLE sales.a.b TO ROLE 'x'")).toEqual([
+      ["GRANT DROP ON TABLE `sales`.`a.b TO ROLE 'x'` TO ROLE `a`"],
+      0,
+    ]);
+  });
+
+  it('is named, and not given, if its statement would mean more', () => {
+    const all = [read('ALL TABLES IN ALL DATABASES', 'hive'), read('TABLE sales.*'), read('ALL DATABASES')];
+    expect(all).toEqual(all.map(() => [[], 1]));
+  });
+});
+
+it('the roles of its own session are not taken for those of a user', async () => {
+  const user = { name: 'ann', host: '%', isDomain: false, login: 'open', roles: ['db_admin'] } as const;
+  const query = async (sql: string) => (sql.startsWith('SELECT') ? [{ who: "'dep'@'%'", roles: 'db_admin' }] : []);
+  expect(await readLoginSettings({ query, close: () => undefined }, [user])).toMatchObject([{ defaultRoles: null }]);
+});
+
+it('a view that reads a later one gets another try', async () => {
+  const made: string[] = [];
+  const query = async (view: string): Promise<SqlRow[]> => {
+    if (view === 'never' || (view === 'first' && !made.includes('second'))) throw new SqlFailure('refused', 'No.');
+    made.push(view);
+    return [];
+  };
+  const refused = await sendChangesWithRetry(
+    { query },
+    ['first', 'second', 'never'].map(what => ({ what, statements: [what] })),
+  );
+  expect([made, refused.map(({ what }) => what)]).toEqual([['second', 'first'], ['never']]);
+});

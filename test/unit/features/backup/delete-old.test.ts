@@ -1,0 +1,124 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { surplusBackups } from '#deploy/features/backup/retention.ts';
+import { type Backup, repositoryName } from '#deploy/features/backup/starrocks/manifest.ts';
+import { bucketFor, clusterWithBucket, desired, manifests, own, play, run, starrocks } from './cluster-with-bucket.ts';
+
+const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
+  format: 1,
+  name: `202601${String(day).padStart(2, '0')}T000000Z`,
+  cluster: desired.cluster,
+  release: '4.1.8',
+  repository: repositoryName(desired.cluster),
+  missing: [],
+  proven: false,
+  databases: { sales: { snapshot: `sales_${day}`, timestamp: '1', as_of: '', tables: ['orders'] } },
+  ...more,
+});
+
+describe('backups that nobody needs any more', () => {
+  const days = (all: readonly Backup[], keep: number) =>
+    surplusBackups(all, keep).map(({ name }) => Number(name.slice(6, 8)));
+  const missing = [{ what: 'hr', why: 'no healthy replica' }];
+
+  it('are older than those that cluster.yaml keeps', () => {
+    expect(days([backup(4), backup(3), backup(2), backup(1)], 2)).toEqual([2, 1]);
+    expect(days([backup(4), backup(3)], 2)).toEqual([]);
+  });
+
+  it('never have the last proof', () => {
+    const all = [backup(4), backup(3), backup(2, { proven: true }), backup(1, { proven: true })];
+    expect(days(all, 1)).toEqual([3, 1]);
+  });
+
+  it('have no table that a newer one lacks', () => {
+    expect(days([backup(4, { missing }), backup(3, { missing }), backup(2), backup(1)], 1)).toEqual([1]);
+  });
+
+  it('are not replaced by damaged ones, whose proof counts for nothing', () => {
+    const damaged = { why: 'in sales.orders, a.dat is missing', by: 'check' } as const;
+    const all = [backup(5, { damaged }), backup(4), backup(3, { damaged, proven: true }), backup(2, { proven: true })];
+    expect(days(all, 1)).toEqual([3]);
+  });
+
+  it('are never those of another cluster, which replace none either', () => {
+    const foreign = true;
+    expect(days([backup(4, { foreign }), backup(3), backup(2, { foreign }), backup(1)], 1)).toEqual([1]);
+  });
+
+  it('are not replaced by those of fewer databases', () => {
+    const chosen = ['sales'];
+    expect(days([backup(4, { chosen }), backup(3, { chosen }), backup(2), backup(1)], 1)).toEqual([3, 1]);
+  });
+
+  it('are not replaced by those of an empty cluster, as after the loss of all machines', () => {
+    expect(days([backup(4, { databases: {} }), backup(3, { databases: {} }), backup(2), backup(1)], 1)).toEqual([1]);
+  });
+});
+
+describe('old backups in the bucket', () => {
+  clusterWithBucket();
+
+  const repository = `__starrocks_repository_${repositoryName(desired.cluster)}`;
+  const write = async (one: Backup) => {
+    await bucketFor(desired.cluster).write(`${one.name}/manifest.json`, JSON.stringify(one));
+    await bucketFor(desired.cluster).write(`${one.name}/rows.json`, '{}');
+    for (const { snapshot } of Object.values(one.databases)) await copy(snapshot);
+  };
+  const copy = async (snapshot: string) => {
+    for (const file of ['__info_1.a', '__meta.b', '__ss_content/__db_1/c.dat'])
+      await bucketFor(repository).write(`__ss_${snapshot}/${file}`, 'data');
+  };
+  /** Days whose manifest is there, and snapshots that have files. */
+  const left = async () => ({
+    backups: (await manifests()).flatMap(({ name }) => (name.startsWith('202601') ? Number(name.slice(6, 8)) : [])),
+    data: [...new Set(own().flatMap(name => /__ss_(sales_\d)\/.*\.\w+$/.exec(name)?.[1] ?? []))].sort(),
+  });
+
+  beforeEach(() => {
+    play.keep = 2;
+  });
+
+  it('go after a new one, with their data and nothing else', async () => {
+    for (const day of [1, 2, 3]) await write(backup(day));
+    // Of an unfinished backup, and of another cluster in the same bucket.
+    await copy('sales_9');
+    await bucketFor(`${desired.cluster}-2`).write('20260101T000000Z/manifest.json', '{}');
+    const report = await run();
+    expect([report.problems, report.dangers, report.advice]).toEqual([[], [], ['2 old backups were deleted.']]);
+    expect(await left()).toEqual({ backups: [3], data: ['sales_3', 'sales_9'] });
+    expect(own().filter(name => /2026010[12]T.*\._S3rver_object$/.test(name))).toEqual([
+      expect.stringContaining(`/${desired.cluster}-2/20260101T000000Z/manifest.json`),
+    ]);
+  });
+
+  it('stay while somebody else restores or backs up', async () => {
+    for (const day of [1, 2, 3]) await write(backup(day));
+    starrocks.restores.set('hr', [{ JobId: '1', Label: 'sales_1', State: 'DOWNLOADING', Status: '[OK]' }]);
+    expect((await run()).dangers).toMatchSnapshot();
+    expect(await left()).toMatchObject({ backups: [3, 2, 1], data: ['sales_1', 'sales_2', 'sales_3'] });
+  });
+
+  it('stay if the new one has lost rows', async () => {
+    for (const day of [1, 2, 3]) await write(backup(day));
+    starrocks.losesRows = true;
+    expect(await run()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
+    expect(await left()).toMatchObject({ backups: [3, 2, 1] });
+  });
+
+  it('lose their manifest first, and the next run deletes what an interrupted one has left', async () => {
+    await write(backup(1));
+    await bucketFor(desired.cluster).retire(backup(1));
+    expect(await left()).toEqual({ backups: [], data: ['sales_1'] });
+    await run();
+    expect(await left()).toEqual({ backups: [], data: [] });
+    expect(own().filter(name => name.includes('20260101T000000Z/'))).toEqual([]);
+  });
+
+  it('leave the data that another backup has too', async () => {
+    await write(backup(1));
+    await write(backup(2, { databases: backup(1).databases }));
+    await bucketFor(desired.cluster).retire(backup(1));
+    await bucketFor(desired.cluster).deleteRetired();
+    expect(await left()).toEqual({ backups: [2], data: ['sales_1'] });
+  });
+});

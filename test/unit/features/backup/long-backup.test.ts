@@ -1,0 +1,225 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { runBackup } from '#deploy/features/backup/back-up.ts';
+import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
+import { uploadProgressText } from '#deploy/features/backup/starrocks/copier.ts';
+import { resumableFiles, unfinishedBackups } from '#deploy/features/backup/starrocks/unfinished-backup.ts';
+import type { RunOptions } from '#deploy/run/run-state.ts';
+import {
+  bucketFor,
+  clusterWithBucket,
+  desired,
+  fe,
+  gap,
+  manifests,
+  optionsOf,
+  starrocks,
+} from './cluster-with-bucket.ts';
+
+clusterWithBucket();
+
+const HOUR = 3_600_000;
+/** No job is still, however long a test holds it. */
+const pace = { pollMs: 5, stillMs: HOUR };
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'], shouldAdvanceTime: true, now: Date.UTC(2026, 11, 24, 1) }));
+afterEach(() => void vi.useRealTimers());
+
+const isUpload = (doing: string): boolean => /^backing up .*: (uploading|\d)/.test(doing);
+const later = (hours: number) => vi.setSystemTime(Date.now() + hours * HOUR);
+const begun = () => fe.statements.filter(sql => sql.startsWith('BACKUP')).length;
+const days = async () => (await manifests()).map(({ name }) => name.slice(0, 11));
+
+function backUp(hear: (doing: string, stop: () => void) => void = () => undefined, more: Partial<RunOptions> = {}) {
+  const cancel = new AbortController();
+  const options = {
+    ...optionsOf(cancel.signal, false, ({ doing }) => hear(doing ?? '', () => cancel.abort())),
+    ...more,
+  };
+  return runBackup(options, { pace, connected: new BackupConnections(options, gap) });
+}
+
+/** Holds the uploads of all snapshots of a day. */
+function hold(day: string): void {
+  starrocks.stuck = (database, state) =>
+    state === 'UPLOADING' && starrocks.jobs.get(database)?.SnapshotName.includes(day) ? { error: '' } : undefined;
+}
+
+async function interrupted(more: Partial<RunOptions> = {}) {
+  hold('20261224');
+  const report = await backUp((doing, stop) => isUpload(doing) && stop(), more);
+  starrocks.stuck = () => undefined;
+  return report;
+}
+
+describe('an interrupted run', () => {
+  it('has begun all databases, and leaves no backup; the next one completes it', async () => {
+    expect((await interrupted()).problems).toMatchObject([{ code: 'E_CANCELLED' }]);
+    expect([begun(), await manifests()]).toEqual([2, []]);
+    later(1);
+    const next = await backUp();
+    expect([next.outcome, next.dangers, begun()]).toEqual([
+      'changed',
+      [expect.stringMatching(/^This run completed the backup 20261224T01\w+, which is as of 2026-12-24 01:00 UTC\.$/)],
+      2,
+    ]);
+    expect([await days(), await unfinishedBackups(bucketFor(desired.cluster))]).toEqual([['20261224T01'], []]);
+    expect([(await backUp()).dangers, begun()]).toEqual([[], 4]);
+  });
+
+  it('that could not read the roles leaves it to the next one to say so', async () => {
+    starrocks.refuse = sql => (sql === 'SHOW ROLES' ? 'not today' : undefined);
+    await interrupted();
+    starrocks.refuse = () => undefined;
+    const { outcome, dangers } = await backUp();
+    expect([outcome, dangers[0]]).toEqual(['differs', expect.stringMatching(/^The backup has no .*not today\.$/)]);
+  });
+
+  it('keeps the counts of rows that it has taken, whatever is written until the next one', async () => {
+    await interrupted();
+    starrocks.databases['hr'] = { people: 9 };
+    await backUp();
+    const rows = await bucketFor(desired.cluster).read(`${(await manifests())[0]?.name}/rows.json`);
+    expect(JSON.parse(rows).hr.people.p1).toEqual([8, 7, expect.any(String)]);
+  });
+
+  it('has left a snapshot without a newer table: the next one makes a second backup', async () => {
+    await interrupted();
+    starrocks.databases['hr'] = { people: 7, teams: 1 };
+    later(1);
+    expect((await backUp()).outcome).toBe('changed');
+    expect((await manifests()).map(({ databases }) => databases['hr']?.tables)).toEqual([
+      ['people', 'teams'],
+      ['people'],
+    ]);
+  });
+
+  it('has the last rows of a database that somebody drops before the next one', async () => {
+    starrocks.stuck = (database, state) => (database === 'sales' && state === 'UPLOADING' ? { error: '' } : undefined);
+    await backUp((doing, stop) => doing.startsWith('backing up sales: ') && stop());
+    starrocks.stuck = () => undefined;
+    delete starrocks.databases['hr'];
+    expect((await backUp()).problems).toEqual([]);
+    expect(await manifests()).toMatchObject([{ databases: { sales: {}, hr: { tables: ['people'] } } }]);
+  });
+
+  it('whose jobs somebody has cancelled gives no name to the next backup', async () => {
+    await interrupted();
+    for (const job of starrocks.jobs.values()) job.State = 'CANCELLED';
+    later(1);
+    expect([(await backUp()).dangers, await days()]).toEqual([[], ['20261224T02']]);
+  });
+
+  it('of another cluster, or for other databases, is left alone', async () => {
+    await interrupted({ databases: ['hr'] });
+    const bucket = bucketFor(desired.cluster);
+    const [own] = await unfinishedBackups(bucket);
+    const foreign = { ...own, name: '20261224T013000Z', cluster_id: '7', chosen: undefined };
+    await bucket.write(`unfinished/${foreign.name}.json`, JSON.stringify(foreign));
+    later(1);
+    expect([(await backUp()).problems, await days()]).toEqual([[], ['20261224T02']]);
+    expect(await unfinishedBackups(bucket)).toHaveLength(2);
+  });
+
+  it('needs its files for four days', async () => {
+    await interrupted();
+    const needed = async (hours: number) => {
+      const { names, snapshots } = await resumableFiles(
+        bucketFor(desired.cluster),
+        new Date(Date.now() + hours * HOUR),
+      );
+      return [names.size, snapshots.size];
+    };
+    expect([await needed(95), await needed(97)]).toEqual([
+      [1, 2],
+      [0, 0],
+    ]);
+  });
+});
+
+it('a copy of 20 hours gives a backup each night: a run completes one, and begins the next', async () => {
+  await interrupted();
+  for (const day of ['20261225', '20261226']) {
+    vi.setSystemTime(new Date(`2026-12-${day.slice(-2)}T01:00:00Z`));
+    hold(day);
+    const before = begun();
+    const report = await backUp(doing => begun() > before && isUpload(doing) && later(3));
+    expect([report.outcome, report.problems, report.dangers.at(-1)]).toEqual([
+      'changed',
+      [],
+      expect.stringMatching(`^StarRocks is copying the next backup, ${day}T`),
+    ]);
+  }
+  expect([await days(), begun()]).toEqual([['20261225T01', '20261224T01'], 6]);
+});
+
+it('a small cluster does not stay a day behind after one interrupted night', async () => {
+  await interrupted();
+  later(24);
+  expect((await backUp()).headline).toMatch(/ as 20261225T01\w+$/);
+  expect(await days()).toEqual(['20261225T01', '20261224T01']);
+});
+
+it('of two runs, only the later one completes a backup', async () => {
+  hold('20261224');
+  let second: ReturnType<typeof backUp> | undefined;
+  const first = await backUp(doing => {
+    if (!isUpload(doing)) return;
+    second ??= backUp(other => other.startsWith('backing up') && hold('no day'));
+  });
+  expect(first.problems).toMatchObject([{ message: expect.stringContaining('Another run has taken over') }]);
+  expect([(await second)?.problems, begun(), await days()]).toEqual([[], 2, ['20261224T01']]);
+});
+
+describe('a long upload', () => {
+  it('shows what the bucket has, of what the BEs have reported', async () => {
+    hold('20261224');
+    let told = '';
+    await backUp((doing, stop) => {
+      told = doing;
+      if (doing.includes('about')) stop();
+    });
+    expect(told).toBe('backing up 2 databases: 0 B of about 40 B');
+  });
+
+  it('shows its pace and the time to go', () => {
+    const TB = 2 ** 40;
+    const readings = [
+      { ms: 0, bytes: TB },
+      { ms: HOUR, bytes: 1.25 * TB },
+    ];
+    expect(uploadProgressText(readings, 5 * TB)).toBe('1.3 TB of about 5.0 TB, 72.8 MB/s, 15 h to go');
+    expect([uploadProgressText(readings, 0), uploadProgressText([], TB)]).toEqual(['1.3 TB, 72.8 MB/s', null]);
+  });
+});
+
+describe('a backup of chosen databases', () => {
+  const declaring = (databases: readonly string[]): Partial<RunOptions> => {
+    const { desired: own } = optionsOf(new AbortController().signal, false, () => undefined);
+    const { backup } = own.cluster;
+    return { desired: { ...own, cluster: { ...own.cluster, ...(backup && { backup: { ...backup, databases } }) } } };
+  };
+
+  it('has only these, and says so; the command line counts more than cluster.yaml', async () => {
+    const report = await backUp(undefined, { ...declaring(['sales']), databases: ['hr'] });
+    expect([report.headline, report.advice]).toEqual([
+      expect.stringMatching(/^backed up 1 chosen database with 1 table /),
+      ['The backup leaves out sales, as chosen.'],
+    ]);
+    const [{ chosen, databases = {} } = {}] = await manifests();
+    expect([chosen, Object.keys(databases)]).toEqual([['hr'], ['hr']]);
+  });
+
+  it('does not begin with a name that a person has mistyped', async () => {
+    const report = await backUp(undefined, { databases: ['sales', 'HR'] });
+    expect([report.outcome, report.problems, begun()]).toMatchObject([
+      'refused',
+      [{ message: 'The cluster has no database HR.', hint: 'These have tables: sales, hr.' }],
+      0,
+    ]);
+  });
+
+  it('lacks one of cluster.yaml that is gone, and has the others', async () => {
+    expect((await backUp(undefined, declaring(['sales', 'gone']))).outcome).toBe('failed');
+    expect(await manifests()).toMatchObject([{ databases: { sales: {} }, missing: [{ what: 'gone' }] }]);
+  });
+});

@@ -1,0 +1,117 @@
+import { describe, expect, it } from 'vitest';
+import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
+import type { Backup } from '#deploy/features/backup/starrocks/manifest.ts';
+import { markForeignBackups } from '#deploy/features/backup/starrocks/own-backups.ts';
+import { parseOtherClusterBackups } from '#deploy/remote/repository/other-backups.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import {
+  clusterWithBucket,
+  desired,
+  fe,
+  manifests,
+  nobody,
+  optionsOf,
+  own,
+  play,
+  restored,
+  run,
+  s3,
+  starrocks,
+} from './cluster-with-bucket.ts';
+
+clusterWithBucket();
+
+const options = () => optionsOf(new AbortController().signal, false, nobody);
+
+/** Makes a backup as the cluster with this id. @returns its name */
+async function backUpAs(id: string): Promise<string> {
+  play.id = id;
+  expect((await run()).problems).toEqual([]);
+  return (await manifests())[0]?.name ?? '';
+}
+
+describe('clusters of one name in one folder', () => {
+  it('delete only their own backups, and restore their own newest', async () => {
+    play.keep = 1;
+    const production = await backUpAs('1');
+    const [proven, , drill] = [await backUpAs('2'), await backUpAs('2'), await backUpAs('2')];
+    expect((await manifests()).map(({ name }) => name)).toEqual([drill, proven, production]);
+    play.id = '1';
+    expect((await restored({ what: 'hr.people' }, { dryRun: true })).headline).toContain(production);
+  });
+
+  it('one that was founded anew has no backup, and restores that of the lost one', async () => {
+    const lost = await backUpAs('1');
+    play.id = '2';
+    const { findings } = await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options()));
+    expect(findings).toMatchObject([{ kind: 'no-new-backup', found: 'none' }]);
+    expect(await restored({ what: 'hr.people' })).toMatchObject({
+      problems: [],
+      dangers: expect.arrayContaining([expect.stringMatching(`^Another cluster of this name.* ${lost}`)]),
+    });
+  });
+
+  it('a new one does not guess between two others', async () => {
+    const production = await backUpAs('1');
+    await backUpAs('2');
+    play.id = '3';
+    expect((await restored({ what: 'hr.people' })).problems).toMatchObject([
+      { code: 'E_RESTORE', message: expect.stringContaining(`${production} of the cluster with the id 1`) },
+    ]);
+    expect((await restored({ what: 'hr.people', from: production })).problems).toEqual([]);
+  });
+});
+
+it('a backup without an id is of the cluster whose FE gave its metadata, and was a member then', () => {
+  const backup = { name: '20261224T010000Z', metadata: { host: '10.0.0.1' } } as Backup;
+  const isForeign = (host: string, joined: string) =>
+    markForeignBackups([backup], { id: '1', frontends: [{ host, name: `${host}_9010_${Date.parse(joined)}` }] })[0]
+      ?.foreign;
+  expect([
+    isForeign('10.0.0.1', '2026-12-01'),
+    isForeign('10.0.0.1', '2026-12-25'),
+    isForeign('10.0.0.2', '2026-12-01'),
+  ]).toEqual([undefined, true, true]);
+});
+
+describe('the backups of another cluster', () => {
+  const keys = () => ({ RESTORE_ACCESS_KEY: s3.reader.access_key, RESTORE_SECRET_KEY: s3.reader.secret_key });
+
+  it('come back with keys that may only read, on a cluster without backups, which forgets the keys', async () => {
+    await backUpAs('1');
+    const before = own();
+    const from = `s3://starrocks/${play.folder}/${desired.cluster}`;
+    const staging = { ...desired, cluster: 'staging' };
+    const source = parseOtherClusterBackups(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
+    [play.id, starrocks.databases, starrocks.repository, fe.statements.length] = ['2', {}, null, 0];
+    const more = { desired: { ...options().desired, cluster: staging }, service_secrets: {} };
+    const report = await restored({ what: 'hr', from }, { ...more, ...(source && { source }) });
+    expect([report.problems, starrocks.databases]).toEqual([[], { hr: { people: 7 } }]);
+    expect(report.dangers.join()).not.toContain('bucket');
+    expect(fe.statements.filter(sql => sql.includes('REPOSITORY '))).toEqual([
+      expect.stringMatching(`^CREATE REPOSITORY \`backup_${desired.cluster}\` .*${s3.reader.secret_key}`),
+      `DROP REPOSITORY \`backup_${desired.cluster}\``,
+    ]);
+    expect(own()).toEqual(before);
+  });
+
+  it('are named by their folder, at the service of this cluster', () => {
+    const { cluster } = options().desired;
+    expect(parseOtherClusterBackups('20261224T010000Z', cluster, {})).toBeNull();
+    expect(parseOtherClusterBackups('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys())).toMatchObject({
+      location: 's3://backups/a/b',
+      cluster: 'shop',
+      name: '20261224T010000Z',
+      properties: { 'aws.s3.endpoint': s3.endpoint },
+    });
+    expect(parseOtherClusterBackups('s3://backups/shop', cluster, keys())).toMatchObject({
+      location: 's3://backups',
+      name: '',
+    });
+    expect(() => parseOtherClusterBackups('s3://backups', cluster, keys())).toThrow('is neither the name of a backup');
+    expect(() => parseOtherClusterBackups('s3://backups/shop', cluster, {})).toThrow(
+      'has no keys for the backups of shop',
+    );
+    expect(() => parseOtherClusterBackups('s3://backups/shop', desired, keys())).toThrow('does not know which service');
+  });
+});

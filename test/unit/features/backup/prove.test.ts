@@ -1,0 +1,171 @@
+import { describe, expect, it } from 'vitest';
+import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
+import { runBackupProof } from '#deploy/features/backup/prove-backup.ts';
+import { isProofDatabase } from '#deploy/features/backup/starrocks/proof-database.ts';
+import { chooseSample, type SamplePartition } from '#deploy/features/backup/starrocks/proof-sample.ts';
+import type { OnProgress } from '#deploy/run/contract.ts';
+import {
+  bucketFor,
+  clusterWithBucket,
+  desired,
+  fe,
+  gap,
+  manifests,
+  nobody,
+  optionsOf,
+  own,
+  quick,
+  run,
+  starrocks,
+} from './cluster-with-bucket.ts';
+
+clusterWithBucket();
+
+const prove = (signal = new AbortController().signal) => {
+  const options = optionsOf(signal, false, nobody);
+  return runBackupProof(options, { pace: quick, connected: new BackupConnections(options, gap) });
+};
+const proofs = () => Object.keys(starrocks.databases).filter(isProofDatabase);
+const notes = () => own().filter(name => /proofs\/.*\.json\._S3rver_object$/.test(name));
+const dropped = () => fe.statements.filter(sql => sql.startsWith('DROP') && !sql.includes('REPOSITORY'));
+
+describe('a backup proves itself', () => {
+  it('at once if none has, and not again before the proof is too old', async () => {
+    const report = await run();
+    expect([report.outcome, report.problems, report.dangers]).toEqual(['changed', [], []]);
+    expect(report.steps.at(-1)).toMatchObject({
+      title: 'prove the backup',
+      outcome: 'done',
+      reason: expect.stringMatching(/^(sales\.orders|hr\.people) came back with all [37] rows, and their values$/),
+    });
+    expect([proofs(), notes()]).toEqual([[], []]);
+    expect(await manifests()).toMatchObject([{ proven: true }]);
+    expect((await run()).steps.map(({ title }) => title)).toEqual([
+      'back up sales',
+      'back up hr',
+      'back up the metadata of the FEs',
+    ]);
+  });
+
+  it('when somebody asks for it', async () => {
+    await run();
+    const report = await prove();
+    expect([report.outcome, report.headline]).toEqual([
+      'changed',
+      expect.stringMatching(/^proved the backup \w+: .* came back with all \d rows, and their values$/),
+    ]);
+  });
+
+  it('not if rows are gone, although StarRocks calls the restore finished', async () => {
+    starrocks.losesRows = true;
+    const report = await run();
+    expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
+    expect(report.problems[0]?.message).toMatch(/^\w+\.\w+ of the backup \w+ is not whole: partition p1 has 0 of/);
+    expect(await manifests()).toMatchObject([{ proven: false }]);
+    expect(proofs()).toEqual([]);
+  });
+
+  it('not if as many rows have other values', async () => {
+    starrocks.spoils = true;
+    expect(await run()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST', step: 'prove' }] });
+    expect(await manifests()).toMatchObject([{ proven: false }]);
+  });
+
+  it('by its rows alone where somebody has written to the original since', async () => {
+    await run();
+    starrocks.spoils = true;
+    // INSERT OVERWRITE: as many rows, and the same version.
+    Object.assign(starrocks.ids, { 'sales.orders': '8', 'hr.people': '9' });
+    const report = await prove();
+    expect([report.outcome, report.problems]).toEqual(['changed', []]);
+    expect(report.headline).toMatch(/came back with all \d rows$/);
+  });
+
+  it('is no worse if nothing stood still: the run says so, and the next one tries again', async () => {
+    starrocks.databases = { sales: { orders: 0 } };
+    const report = await run();
+    expect([report.outcome, report.steps.at(-1)?.reason]).toEqual([
+      'changed',
+      'not proven: the next backup tries again',
+    ]);
+    expect(report.dangers).toEqual([expect.stringContaining('has not proven itself')]);
+    expect(await prove()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_BACKUP' }] });
+  });
+});
+
+describe('what a proof brings back', () => {
+  const abandoned = `backup_proof_${'ab'.repeat(12)}`;
+  const leave = (tables: readonly string[], beat = 0) =>
+    bucketFor(desired.cluster).write(`proofs/${abandoned}.json`, JSON.stringify({ tables, beat }));
+
+  it('is deleted by the next run if the first one was killed, and is in no backup', async () => {
+    await leave(['orders']);
+    starrocks.databases[abandoned] = { orders: 3 };
+    starrocks.restores.set(abandoned, [{ JobId: '1', Label: 'x', State: 'DOWNLOADING', Status: '[OK]' }]);
+    const report = await run();
+    expect([report.problems, report.dangers, proofs(), notes()]).toEqual([[], [], [], []]);
+    expect(fe.statements).toContain(`CANCEL RESTORE FROM \`${abandoned}\``);
+    expect(Object.keys((await manifests())[0]?.databases ?? {})).toEqual(['sales', 'hr']);
+  });
+
+  it('stays while the run that needs it lives', async () => {
+    await run();
+    await leave(['orders'], 3);
+    starrocks.databases[abandoned] = { orders: 3 };
+    let told: Promise<void> | null = null;
+    const onProgress: OnProgress = ({ doing }) => {
+      if (doing?.startsWith('looking whether another run') === true) told ??= leave(['orders'], 4);
+    };
+    const options = optionsOf(new AbortController().signal, false, onProgress);
+    // Time enough for the other run to say that it lives.
+    const pace = { pollMs: 100, stillMs: 5000 };
+    const report = await runBackupProof(options, { pace, connected: new BackupConnections(options, gap) });
+    expect([told === null, report.outcome, proofs()]).toEqual([false, 'changed', [abandoned]]);
+  });
+
+  it('is all that is deleted: a table that somebody has made there stays', async () => {
+    await leave(['orders']);
+    starrocks.databases[abandoned] = { orders: 3, mine: 1 };
+    const report = await run();
+    expect(report.dangers).toContain(`The database ${abandoned} stays, because somebody has made mine in it.`);
+    expect(starrocks.databases[abandoned]).toEqual({ mine: 1 });
+  });
+
+  it('is known by its note: another database with such a name stays', async () => {
+    starrocks.databases[abandoned] = { orders: 3 };
+    await run();
+    expect(starrocks.databases[abandoned]).toEqual({ orders: 3 });
+    expect(dropped().filter(sql => sql.includes(abandoned))).toEqual([]);
+  });
+});
+
+describe('the part that comes back', () => {
+  const GB = 2 ** 30;
+  const sample = (table: string, gigabytes: number, more: Partial<SamplePartition> = {}): SamplePartition => ({
+    database: 'sales',
+    table,
+    partition: null,
+    bytes: gigabytes * GB,
+    unchanged: true,
+    ...more,
+  });
+  const names = (all: readonly SamplePartition[], seed = 'a', free = 1000 * GB) =>
+    chooseSample(all, seed, free).map(({ table }) => table);
+
+  it('is another one each time, and a table at most once', () => {
+    const all = [...'abcdefghij'].flatMap(table => [1, 2].map(part => sample(table, 1, { partition: `p${part}` })));
+    const seeds = ['1', '2', '3', '4', '5', '6', '7', '8'];
+    const chosen = seeds.map(seed => names(all, seed));
+    expect(chosen.map(one => [one.length, new Set(one).size])).toEqual(seeds.map(() => [4, 4]));
+    expect(new Set(chosen.flat()).size).toBeGreaterThan(8);
+  });
+
+  it('has those whose original nobody has changed first', () => {
+    expect(names([sample('busy', 3, { unchanged: false }), sample('quiet', 3)])).toEqual(['quiet']);
+  });
+
+  it('fits into the free space, and is the smallest one where all are large', () => {
+    expect(names([sample('huge', 50), sample('large', 20)])).toEqual(['large']);
+    expect(names([sample('huge', 50), sample('large', 20)], 'a', 100 * GB)).toEqual([]);
+  });
+});

@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+import { runBackup } from '#deploy/features/backup/back-up.ts';
+import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
+import { backupListText } from '#deploy/features/backup/list-backups.ts';
+import { runRestore } from '#deploy/features/backup/restore.ts';
+import { clusterWithBucket, fe, gap, manifests, nobody, optionsOf, quick, starrocks } from './cluster-with-bucket.ts';
+
+clusterWithBucket();
+
+/** As `optionsOf`, for a cluster whose data is on object storage. */
+const options = () => {
+  const given = optionsOf(new AbortController().signal, false, nobody);
+  const shared_data = { location: 's3://lake/data', properties: {}, secrets: {} };
+  return { ...given, desired: { ...given.desired, cluster: { ...given.desired.cluster, shared_data } } };
+};
+const means = (of: ReturnType<typeof options>) => ({ pace: quick, connected: new BackupConnections(of, gap) });
+/** ClusterSnapshotAnalyzer.java */
+const ALREADY_ON = 'Getting analyzing error. Detail message: Automated snapshot has been turn on.';
+const snapshot = (made: string) => ({
+  found: `automated_cluster_snapshot_${Date.parse(made)}`,
+  place: 's3://starrocks/test/meta/image/one',
+});
+
+it('a cluster on object storage keeps snapshots of itself, and the bucket knows the newest one', async () => {
+  const first = options();
+  const begun = await runBackup(first, means(first));
+  expect([begun.outcome, begun.problems]).toEqual(['changed', []]);
+  expect(begun.dangers).toContain('StarRocks makes the first snapshot within half an hour. Run this again then.');
+  expect(fe.statements).toContain('ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME `backup_volume`');
+  starrocks.refuse = sql => (sql.startsWith('ADMIN SET AUTOMATED') ? ALREADY_ON : undefined);
+  for (const day of ['2026-12-23', '2026-12-24', '2026-12-24']) {
+    starrocks.snapshots = [snapshot(`${day}T01:00:00Z`)];
+    const next = options();
+    const report = await runBackup(next, means(next));
+    expect(report.dangers).toEqual([expect.stringContaining('saves a lost cluster, and no single table')]);
+  }
+  expect(backupListText(await manifests())).toBe(
+    '2026-12-24 01:00 UTC  the whole cluster, in s3://starrocks/test/meta/image/one',
+  );
+});
+
+it('a restore from there says that only StarRocks can do it', async () => {
+  starrocks.snapshots = [snapshot('2026-12-24T01:00:00Z')];
+  const of = options();
+  await runBackup(of, means(of));
+  const report = await runRestore({ ...of, mode: 'restore' }, { what: 'all', from: '' }, means(of));
+  expect(report).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_RESTORE' }] });
+  expect(report.problems[0]?.message).toContain('only a snapshot of the whole cluster');
+});

@@ -1,0 +1,94 @@
+import { expect, it } from 'vitest';
+import type { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
+import type { ClusterSql } from '#deploy/features/backup/starrocks/cluster-sql.ts';
+import { readPartitions, SHADOW_PARTITION } from '#deploy/features/backup/starrocks/partitions.ts';
+import { sampleCandidates } from '#deploy/features/backup/starrocks/proof-sample.ts';
+import { compareRows } from '#deploy/features/backup/starrocks/row-counts.ts';
+import {
+  type SnapshotInfo,
+  snapshotPartitionVersions,
+  tablesWithGarbledNames,
+} from '#deploy/features/backup/starrocks/snapshot-info.ts';
+
+const part = (id: number, version: number, index = 'orders') => ({
+  id,
+  version,
+  indexes: { [index]: { tablets: {} } },
+});
+const infoOf = (
+  tables: Readonly<Record<string, SnapshotInfo['backup_objects'][string]['partitions']>>,
+): SnapshotInfo => ({
+  id: 1,
+  backup_objects: Object.fromEntries(Object.entries(tables).map(([name, partitions]) => [name, { id: 2, partitions }])),
+});
+
+/** Answers with rows of partitions_meta. */
+const sqlWith = (...rows: readonly (readonly [name: string, id: number, version: number, size: string])[]) =>
+  ({
+    ask: async () =>
+      rows.map(([PARTITION_NAME, id, version, DATA_SIZE]) => ({
+        TABLE_NAME: 'orders',
+        PARTITION_NAME,
+        PARTITION_ID: `${id}`,
+        VISIBLE_VERSION: `${version}`,
+        DATA_SIZE,
+        REPLICATION_NUM: '3',
+        IS_TEMP: '0',
+      })),
+  }) as unknown as ClusterSql;
+
+it('a partition of several parts has one version in the cluster and in a snapshot, and a size in both forms', async () => {
+  const info = infoOf({ orders: { p1: { ...part(8, 3), subPartitions: { 10: part(10, 2), 9: part(9, 3) } } } });
+  const now = await readPartitions(
+    sqlWith(['p1', 9, 3, '118662'], ['p1', 10, 2, '3KB'], [SHADOW_PARTITION, 11, 1, '0']),
+    'sales',
+  );
+  expect(snapshotPartitionVersions(info).get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10' }]]));
+  expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10', bytes: 39_554 + 1024 }]]));
+});
+
+it('a spoilt name is found at a table, a partition, a rollup and a view, and a real question mark is none', () => {
+  const good = { 'why?': { 'why?': part(1, 2, 'why?') } };
+  const spoilt = (tables: Parameters<typeof infoOf>[0], name: string) =>
+    tablesWithGarbledNames(infoOf({ ...good, ...tables }), ['why?', name]);
+  expect(spoilt({ 明细: { 明细: part(2, 2, '明细') } }, '明细')).toBeNull();
+  expect(spoilt({ '??': { '??': part(2, 2, '??') } }, '明细')).toEqual(['明细']);
+  expect(spoilt({ orders: { 'p??': part(2, 2) } }, 'orders')).toEqual(['orders']);
+  expect(spoilt({ orders: { p1: part(2, 2, 'by_??') } }, 'orders')).toEqual(['orders']);
+  expect(spoilt({ orders: { p1: part(2, 2) }, '???': {} }, 'orders')).toEqual([]);
+});
+
+it('a proof takes sizes from the bucket, and no partition whose size is unknown', async () => {
+  const objects = [
+    [10, 2 ** 41],
+    [10, 5],
+    [20, 7],
+    [40, 1],
+  ].map(([id, size]) => ({
+    name: `__ss_content/__db_1/__tbl_2/__part_${id}/__idx_3/__4/a.dat.b`,
+    size,
+    etag: '',
+  }));
+  const bucket = { snapshotObjects: () => [objects] } as unknown as BackupBucket;
+  const orders = { truncated: [2, 9, '10'], orders: [2, 9, '20'], unknown: [2, 9, '30'], empty: [1, 0, '40'] } as const;
+  const databases = { sales: { snapshot: 's', timestamp: '', as_of: '', tables: ['orders'] } };
+  const samples = await sampleCandidates(
+    { sql: sqlWith(['truncated', 50, 1, '0']), bucket },
+    { databases },
+    { sales: { orders } },
+  );
+  expect(samples.map(({ partition, bytes }) => [partition, bytes])).toEqual([
+    ['truncated', 2 ** 41 + 5],
+    [null, 2 ** 41 + 13],
+  ]);
+});
+
+it('a restored partition that the backup has no count of is unknown, and the one without rows of 0.3.0 is none', () => {
+  const partitions = new Map([
+    ['p1', { version: 2 }],
+    ['busy', { version: 9 }],
+  ]);
+  const before = { p1: [2, 30], [SHADOW_PARTITION]: [1, 0] } as const;
+  const now = { name: 'orders', partitions, rows: { p1: [2, 30], busy: [9, 5] } as const };
+  expect(compareRows({ name: 'orders', before }, now)).toEqual({ equal: 1, rows: 30, unknown: 1, lost: [] });
+});

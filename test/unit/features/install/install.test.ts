@@ -1,0 +1,120 @@
+import { readFileSync } from 'node:fs';
+import { lexer } from 'marked';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { compile } from '#compiler/compile.ts';
+import { VERSION } from '#deploy/base/version.ts';
+import { newClusterYaml, ownerFiles } from '#deploy/features/install/owner-files.ts';
+import { bundledRelease } from '#deploy/features/install/program-files.ts';
+import type { ProgramRelease } from '#deploy/features/install/release.ts';
+import {
+  changelogSince,
+  isNewerProgramVersion,
+  planUpdate,
+  workflowPatch,
+} from '#deploy/features/install/repository-update.ts';
+import { templateFiles } from '#deploy/features/install/template.ts';
+import { headingSlugs } from '../../../check/heading-slugs.ts';
+
+describe('a new repository', () => {
+  it.each([1, 2, 3, 30])('of %i machines compiles', count => {
+    const hosts = Array.from({ length: count }, (_, at) => `10.0.0.${at + 1}`);
+    const text = newClusterYaml({ name: 'analytics', hosts, version: '4.1.8' });
+    const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+    expect(diagnostics.filter(one => one.severity === 'error')).toEqual([]);
+    expect(clusterJson?.hosts).toHaveLength(count);
+  });
+
+  it('keeps what a person types as text', () => {
+    const name = 'a: {b} # c';
+    expect(parse(newClusterYaml({ name, hosts: ['10.0.0.1'], version: '4.1.8' })).cluster).toBe(name);
+  });
+
+  it('has no link that leads nowhere', () => {
+    const { action, workflows } = bundledRelease('');
+    const files = new Map([...ownerFiles('analytics'), ...Object.entries(action), ...Object.entries(workflows)]);
+    const pages = [...files].filter(([path]) => path.endsWith('.md') && !path.endsWith('CHANGELOG.md'));
+    const links = pages.flatMap(([path, text]) =>
+      [...text.matchAll(/\]\((?!https?:)([^)]+)\)/g)].map(([, link = '']) => {
+        const { pathname, hash } = new URL(link, `file:///${path}`);
+        return { at: `${path}: ${link}`, to: pathname.slice(1), hash: hash.slice(1) };
+      }),
+    );
+    const broken = links.filter(({ to, hash }) => {
+      const text = files.get(to);
+      // Only the compiler writes this one.
+      if (text === undefined) return to !== 'generated/README.md';
+      return hash !== '' && !headingSlugs(lexer(text)).has(hash);
+    });
+    expect(links.length).toBeGreaterThan(10);
+    expect(broken.map(({ at }) => at)).toEqual([]);
+  });
+});
+
+const release = (
+  version: string,
+  workflows: Record<string, string>,
+  action: Record<string, string> = {},
+): ProgramRelease => ({
+  version,
+  changelog: '',
+  action,
+  workflows,
+});
+
+describe('an update', () => {
+  const old = release('1.0.0', { 'a.yml': 'one', 'b.yml': 'one', 'c.yml': 'one', 'd.yml': 'one' }, { 'gone.md': 'x' });
+  const next = release('1.1.0', { 'a.yml': 'two', 'b.yml': 'two', 'c.yml': 'two', 'd.yml': 'one', 'e.yml': 'new' });
+  const there = new Map([
+    ['a.yml', 'one'] as const,
+    ['b.yml', 'own words'] as const,
+    ['d.yml', 'own words'] as const,
+    ['gone.md', 'x'] as const,
+  ]);
+
+  it('writes workflows that nobody has changed, and shows the lines of the others', () => {
+    expect(planUpdate(old, next, there, true)).toEqual({
+      write: new Map([
+        ['a.yml', 'two'],
+        ['e.yml', 'new'],
+      ]),
+      remove: ['gone.md'],
+      byHand: [{ path: 'b.yml', from: 'one', to: 'two' }],
+    });
+  });
+
+  it('writes no workflow where GitHub does not allow it', () => {
+    const { write, byHand } = planUpdate(old, next, there, false);
+    expect([...write.keys()]).toEqual([]);
+    expect(byHand.map(({ path }) => path)).toEqual(['a.yml', 'b.yml', 'e.yml']);
+    expect(workflowPatch({ path: 'a.yml', from: 'one\n', to: 'two\n' }).split('\n').slice(-2)).toEqual([
+      '-one',
+      '+two',
+    ]);
+  });
+
+  it('tells what changed since the release that is there', () => {
+    const changelog = '# Changes\n\nWords.\n\n## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b\n\n## 1.8.0\n\n- a\n';
+    expect(changelogSince(changelog, '1.8.0')).toBe('## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b');
+    expect(changelogSince(changelog, '1.10.0')).toBe('');
+    expect([
+      isNewerProgramVersion('1.10.0', '1.9.9'),
+      isNewerProgramVersion('1.9.9', '1.10.0'),
+      isNewerProgramVersion('1.0.0', '1.0.0'),
+    ]).toEqual([true, false, false]);
+  });
+
+  it('has a changelog that begins with this release', () => {
+    const changelog = readFileSync('.github/actions/deploy/CHANGELOG.md', 'utf8');
+    expect(/^## (.*)$/m.exec(changelog)?.[1]).toBe(VERSION);
+  });
+});
+
+describe('a repository that was made from the template', () => {
+  it('loses no file of its cluster, though nobody has changed it since', () => {
+    const paths = ['cluster.yaml', 'generated/cluster.json', 'LICENSE', '.gitignore', 'compiler/compile.ts'];
+    const unchanged = new Set(paths);
+    const copied = { all: unchanged, unchanged, readme: '', manifest: {} };
+    expect(paths.filter(path => templateFiles(copied).isUnchanged(path, ''))).toEqual(['compiler/compile.ts']);
+  });
+});

@@ -1,0 +1,356 @@
+import { expect, test } from 'vitest';
+import { compile } from '#compiler/compile.ts';
+import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
+import { known, unknown } from '#deploy/planner/world/world.ts';
+import type { InventoryByAddress, MachineInventory, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
+import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
+import { backend, cluster, container, disk, frontend, node } from './seen.ts';
+
+const machine = (...nodes: RunningNode[]): MachineInventory => ({ facts: {}, nodes, root: true });
+
+/** The same nodes on each machine of the cluster. */
+const everywhere = (seen: ClusterSurvey, ...nodes: RunningNode[]): InventoryByAddress =>
+  Object.fromEntries(seen.backends.map(({ host }) => [host, known(machine(...nodes))]));
+
+const inContainers = (seen: ClusterSurvey): ClusterSurvey => ({
+  ...seen,
+  disks: Object.fromEntries(seen.backends.map(({ id }) => [id, known([disk({ path: '/opt/starrocks/be/storage' })])])),
+});
+
+/** Without the comments at the top. */
+const body = (text: string): string => text.replace(/^(#.*\n)+\n/, '');
+const errors = (text: string): string[] =>
+  compile({ file: 'cluster.yaml', text, previous: null })
+    .diagnostics.filter(({ severity }) => severity === 'error')
+    .map(({ message }) => message);
+
+test('three machines with containers are described whole, and the file compiles', () => {
+  const seen = inContainers(cluster(3, { be_settings: known({}) }));
+  const settings = {
+    qe_max_connection: '4096',
+    qe_slow_log_ms: '777',
+    audit_log_modules: '[query]',
+    http_port: '8030',
+  };
+  const changed = {
+    ...seen,
+    fe_settings: Object.fromEntries(seen.frontends.map(({ host }) => [host, known(settings)])),
+    be_settings: known(
+      Object.fromEntries(seen.backends.map(({ id }) => [id, { mem_limit: '60%', sys_log_dir: '/x' }])),
+    ),
+    backends: seen.backends.map((row, at) => ({ ...row, location: `rack:r${at}` })),
+  };
+  const conf = 'JAVA_OPTS="-Xmx16384m"\nqe_slow_log_ms = 777\naudit_log_modules = query\nqe_max_connection = 4096\n';
+  const { text, notes } = importRunningCluster(changed, everywhere(seen, node('fe', { conf }), node('be')), {
+    user: 'deploy',
+    port: 2222,
+  });
+  expect(notes).toEqual([]);
+  expect(body(text)).toBe(`cluster: starrocks
+starrocks:
+  version: 4.1.8
+  password: true
+master_host: 10.0.0.11
+defaults:
+  deploy_dir: /srv/starrocks
+  be:
+    storage:
+      - path: /data1/starrocks
+        medium: SSD
+    mem_limit: 60%
+  resources:
+    fe_heap: 16384M
+  fe_conf:
+    qe_slow_log_ms: 777
+    audit_log_modules: query
+  ssh:
+    user: deploy
+    sudo: true
+    port: 2222
+hosts:
+  - address: 10.0.0.11
+    labels:
+      location: rack:r0
+  - address: 10.0.0.12
+    labels:
+      location: rack:r1
+  - address: 10.0.0.13
+    labels:
+      location: rack:r2
+`);
+  expect(errors(text)).toEqual([]);
+});
+
+test('SQL alone gives a file that compiles, and says what it could not see', () => {
+  const { text, notes } = importRunningCluster(cluster(3, { open: true }), {}, null);
+  expect(body(text)).toBe(`cluster: starrocks
+starrocks:
+  version: 4.1.8
+master_host: 10.0.0.11
+defaults:
+  be:
+    mem_limit: 90%
+hosts:
+  - 10.0.0.11
+  - 10.0.0.12
+  - 10.0.0.13
+`);
+  expect(notes).toHaveLength(4);
+  expect(notes.at(-1)).toMatch(/^Nobody looked at the machines over SSH: /);
+  for (const one of notes) expect(text).toContain(`# - ${one}`);
+  expect(errors(text)).toEqual([]);
+});
+
+test('of thirty machines the three with an FE are named', () => {
+  const { text } = importRunningCluster(cluster(30), {}, null);
+  expect(body(text)).toContain('defaults:\n  fe: none\nhosts:\n');
+  expect(body(text)).toContain(
+    '  - address: 10.0.0.13\n    fe: follower\n    be:\n      mem_limit: 90%\n  - 10.0.0.14\n',
+  );
+  expect(errors(text)).toEqual([]);
+});
+
+test('ports, an observer, and two BEs on one machine', () => {
+  const seen = cluster(3);
+  const ports = { be_port: 9061, http_port: 8041, brpc_port: 8061, heartbeat_port: 9051 };
+  const { text } = importRunningCluster(
+    {
+      ...seen,
+      frontends: [
+        ...seen.frontends.map(row => ({ ...row, query_port: 19030, raw: { HttpPort: '18030', RpcPort: '9020' } })),
+        frontend('10.0.0.14', { role: 'OBSERVER' }),
+      ],
+      backends: [...seen.backends, backend('10.0.0.13', { id: '9', ...ports })],
+      be_settings: known({ 10013: { mem_limit: '35%' }, 9: { mem_limit: '35%' } }),
+      fe_settings: {},
+    },
+    {},
+    null,
+  );
+  expect(body(text)).toContain('  ports:\n    http_port: 18030\n    query_port: 19030\n');
+  expect(body(text)).toContain('  - address: 10.0.0.14\n    fe: observer\n    be: none\n');
+  expect(body(text)).toContain('        - mem_limit: 35%\n          ports:\n            be_port: 9061\n');
+  expect(errors(text)).toEqual([]);
+});
+
+test('what StarRocks does not read is left out, and what all machines have alike is written once', () => {
+  const seen = inContainers(cluster(3, { be_settings: known({}) }));
+  const env = { LOCAL_HOST: '10.0.0.11', KAFKA_HOST: '10.0.0.9', TZ: 'UTC' };
+  const byHand = (kind: 'fe' | 'be') => {
+    const { container: usual } = node(kind);
+    const mounts = { ...usual?.mounts, [`/opt/starrocks/${kind}_entrypoint.sh`]: '/srv/scripts/start.sh' };
+    return node(kind, { container: container({ ...usual, mounts, env }) });
+  };
+  const backends = seen.backends.map(row => ({ ...row, http_port: 18040 }));
+  const { text, notes } = importRunningCluster(
+    { ...seen, backends },
+    everywhere(seen, byHand('fe'), byHand('be')),
+    null,
+  );
+  expect(notes).toEqual([]);
+  expect(text).not.toMatch(/_HOST|\.sh/);
+  expect(body(text)).toMatch(/^ {2}ports:\n {4}be_http_port: 18040\n/m);
+  expect(body(text)).toMatch(/hosts:\n {2}- 10\.0\.0\.11\n {2}- 10\.0\.0\.12\n {2}- 10\.0\.0\.13\n$/);
+  expect(errors(text)).toEqual([]);
+});
+
+test('secrets stay out of git, and what has no key is named', () => {
+  const seen = inContainers(cluster(1, {}, 1));
+  const fe = node('fe', {
+    conf: 'JAVA_OPTS="-Xmx4096m -Djava.security.krb5.conf=/etc/krb5.conf -Djavax.net.ssl.trustStorePassword=hunter2"\nssl_keystore_password = hunter2\n',
+    container: container({
+      mounts: {
+        '/data/fe': '/data/fe',
+        '/etc/krb5.conf': '/etc/krb5.conf',
+        '/opt/starrocks/fe/conf/hdfs-site.xml': '/etc/hadoop/hdfs-site.xml',
+        '/opt/starrocks/fe/lib': '/srv/lib',
+      },
+      env: { TZ: 'Asia/Shanghai', AWS_SECRET_ACCESS_KEY: 'hunter2', HOST_TYPE: 'IP' },
+    }),
+    meta: { path: '/data/fe/meta', free: 5e10, total: 1e11 },
+  });
+  const { text, notes } = importRunningCluster(
+    {
+      ...seen,
+      fe_settings: { '10.0.0.11': known({ ssl_keystore_password: 'hunter2', default_replication_num: '3' }) },
+    },
+    everywhere(seen, fe, node('be', { container: container({ image: 'starrocks/be-ubuntu:latest' }) })),
+    { user: 'root', port: 22 },
+  );
+  expect(text).not.toContain('hunter2');
+  expect(body(text)).toContain('    fe_java_options: -Djava.security.krb5.conf=/etc/krb5.conf\n');
+  expect(body(text)).toContain('    fe_env:\n      TZ: Asia/Shanghai\n');
+  expect(body(text)).toContain(
+    '    fe_secrets:\n      ssl_keystore_password: SSL_KEYSTORE_PASSWORD\n      AWS_SECRET_ACCESS_KEY: AWS_SECRET_ACCESS_KEY\n',
+  );
+  expect(body(text)).toContain(
+    '    fe_files:\n      /etc/krb5.conf: /etc/krb5.conf\n      hdfs-site.xml: /etc/hadoop/hdfs-site.xml\n',
+  );
+  expect(body(text)).toContain('default_replication_num: 1\n');
+  expect(body(text)).toContain('    folders:\n      fe_meta: /data/fe/meta\n');
+  expect(notes).toMatchSnapshot();
+  expect(errors(text)).toEqual([]);
+});
+
+test('JVM options that the Java of the image does not have are left out and named', () => {
+  const seen = inContainers(cluster(1, {}, 1));
+  const options =
+    '-Xmx4096m -XX:SurvivorRatio=8 -XX:+UseConcMarkSweepGC -XX:+PrintGCDateStamps -XX:CMSInitiatingOccupancyFraction=80';
+  const conf = `JAVA_OPTS="${options} -XX:MaxDirectMemorySize=8GB"\n`;
+  const { text, notes } = importRunningCluster(seen, everywhere(seen, node('fe', { conf }), node('be')), null);
+  expect(body(text)).toContain('    fe_java_options: -XX:SurvivorRatio=8 -XX:MaxDirectMemorySize=8G\n');
+  expect(notes).toEqual([
+    'JVM options of the FE on 10.0.0.11 were left out, because Java 17 does not have them: -XX:+PrintGCDateStamps -XX:CMSInitiatingOccupancyFraction=80.',
+    '`default_replication_num` is 1, because only 1 machine has a BE.',
+  ]);
+  expect(errors(text)).toEqual([]);
+});
+
+test('a BE keeps its CPUs, the memory of its NUMA node and its user', () => {
+  const seen = inContainers(cluster(1, { be_settings: known({ '10011': { mem_limit: '240G' } }) }, 1));
+  const settings = { user: '998:998', cpuset: '0-71', memory_nodes: '0' };
+  const { text } = importRunningCluster(
+    seen,
+    everywhere(seen, node('fe', { user: '998:998' }), node('be', settings)),
+    null,
+  );
+  expect(body(text)).toContain('      mem_limit: 240G\n      cpuset: 0-71\n      memory_nodes: "0"\n');
+  expect(body(text)).toContain('    run_as: "998"\n');
+  expect(errors(text)).toEqual([]);
+  const mixed = importRunningCluster(seen, everywhere(seen, node('fe'), node('be', settings)), null);
+  expect(mixed.text).not.toContain('run_as:');
+  expect(mixed.notes).toContain('The nodes on 10.0.0.11 run as different users, and `run_as` holds for all.');
+});
+
+test('a setting that is newer than this program counts as set only where the conf file has it', () => {
+  const seen = cluster(3, {}, 1);
+  const settings = { '10.0.0.11': known({ brand_new: '7', enable_http_auth: 'false' }) };
+  const described = (machines: InventoryByAddress) =>
+    importRunningCluster({ ...seen, fe_settings: settings }, machines, null);
+  expect(described({}).notes).toContain(
+    'The FEs may have their own brand_new, enable_http_auth: this program does not know the defaults of 4.1.8.',
+  );
+  const conf = 'JAVA_OPTS="-Xmx4096m"\nbrand_new = 7\n';
+  const { text } = described({ '10.0.0.11': known(machine(node('fe', { conf }))) });
+  expect(body(text)).toContain('    fe_conf:\n      brand_new: 7\n');
+  expect(text).not.toContain('enable_http_auth');
+});
+
+test('a setting keeps the older name of the conf file; one that is in memory only is named', () => {
+  const seen = cluster(3, {}, 1);
+  const running = { tablet_sched_disable_balance: 'true', qe_slow_log_ms: '777' };
+  const { text, notes } = importRunningCluster(
+    { ...seen, fe_settings: { '10.0.0.11': known(running) } },
+    { '10.0.0.11': known(machine(node('fe', { conf: 'disable_balance = true\n' }))) },
+    null,
+  );
+  expect(body(text)).toContain('    fe_conf:\n      disable_balance: true\n');
+  expect(notes).toContain(
+    'The FE on 10.0.0.11 runs with qe_slow_log_ms = 777, but its next restart forgets that: it is not in fe.conf.',
+  );
+});
+
+test.each([
+  [
+    'BEs under host names',
+    { backends: [backend('be-1.example.com')] },
+    /\(be-1\.example\.com\), and the others are not/,
+  ],
+  ['object storage and no volume', { backends: [], volume: known(null) }, /no default storage volume/],
+  ['object storage and BEs', { volume: known({ location: 's3://a/b', properties: {} }) }, /and has BEs/],
+])('a cluster with %s is refused with the reason', (_name, more, message) => {
+  expect(() => importRunningCluster(cluster(3, more), {}, null)).toThrow(message);
+});
+
+test('a cluster on object storage is described with its volume, and its secrets become variables', () => {
+  const seen = cluster(3, {
+    compute_nodes: ['10.0.0.11', '10.0.0.12'].map(host => ({ ...backend(host), computes: true })),
+    backends: [],
+    volume: known({
+      location: 's3://lake/a',
+      properties: {
+        'aws.s3.access_key': '******',
+        'aws.s3.secret_key': '******',
+        'aws.s3.region': 'eu-central-1',
+        'aws.s3.use_instance_profile': 'false',
+      },
+    }),
+  });
+  const { text, notes } = importRunningCluster(seen, {}, null);
+  expect(body(text)).toBe(`cluster: starrocks
+starrocks:
+  version: 4.1.8
+  password: true
+master_host: 10.0.0.11
+shared_data:
+  location: s3://lake/a
+  properties:
+    aws.s3.region: eu-central-1
+  secrets:
+    aws.s3.access_key: AWS_S3_ACCESS_KEY
+    aws.s3.secret_key: AWS_S3_SECRET_KEY
+hosts:
+  - 10.0.0.11
+  - 10.0.0.12
+  - address: 10.0.0.13
+    cn: none
+`);
+  expect(notes).toContain('Give the run the secrets of the storage volume as AWS_S3_ACCESS_KEY and AWS_S3_SECRET_KEY.');
+  expect(errors(text)).toEqual([]);
+});
+
+test('machines and FEs that nobody could see are named', () => {
+  const seen = cluster(3);
+  const { notes } = importRunningCluster(
+    {
+      ...seen,
+      fe_settings: { ...seen.fe_settings, '10.0.0.13': unknown('closed') },
+      be_settings: unknown('slow'),
+      backends: seen.backends.map((row, at) => (at === 2 ? { ...row, version: '4.0.16-1234567' } : row)),
+    },
+    { ...everywhere(seen, node('fe'), node('be')), '10.0.0.12': unknown('SSH does not answer') },
+    { user: 'root', port: 22 },
+  );
+  expect(notes).toEqual(
+    expect.arrayContaining([
+      'The nodes on 10.0.0.13 run 4.0.16: finish the upgrade first.',
+      'The settings of the FEs on 10.0.0.13 are not known: check fe_conf.',
+      expect.stringMatching(/^Nobody could see StarRocks on 10\.0\.0\.12: /),
+      'The memory limit and the settings of the BE on 10.0.0.12 are not known.',
+    ]),
+  );
+});
+
+test('a cluster by names keeps them, and machines whose nodes have addresses are named with the statement that helps', () => {
+  const names = ['db-1.internal', 'db-2.internal', 'db-10.internal'];
+  const [frontends, backends] = [names.map(host => ({ ...frontend(host) })), names.map(host => backend(host))];
+  const { text } = importRunningCluster(cluster(3, { frontends, backends }), {}, null);
+  expect(text).toContain('master_host: db-1.internal\n');
+  expect(body(text)).toMatch(/hosts:\n {2}- db-1\.internal\n {2}- db-2\.internal\n {2}- db-10\.internal\n$/);
+  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+  expect([diagnostics.filter(({ severity }) => severity === 'error'), clusterJson?.master_host]).toEqual([
+    [],
+    'db-1.internal',
+  ]);
+  const mixed = cluster(3, { frontends, backends: [...backends, backend('10.0.0.9')] });
+  expect(() => importRunningCluster(mixed, {}, null)).toThrow(/under addresses \(10\.0\.0\.9\)/);
+});
+
+test('a cluster that cluster.yaml does not allow is refused with the reason and a draft', () => {
+  expect(() => importRunningCluster(cluster(3, { backends: [] }), {}, null)).toThrow(
+    expect.objectContaining({
+      problem: expect.objectContaining({
+        code: 'E_NOT_IMPORTED',
+        detail: expect.arrayContaining([expect.stringContaining('No host has a BE'), 'master_host: 10.0.0.11']),
+      }),
+    }),
+  );
+});
+
+test('a limit of an FE with which the BE beside it would not start is left out and named', () => {
+  const seen = inContainers(cluster(1, {}, 1));
+  const fe = node('fe', { limits: { nofile: '4096', nproc: '65535' } });
+  const { text, notes } = importRunningCluster(seen, everywhere(seen, fe, node('be')), null);
+  expect(notes).toContainEqual(expect.stringMatching(/^Not imported: ulimits\.nofile of 10\.0\.0\.11\. /));
+  expect(errors(text)).toEqual([]);
+});

@@ -1,0 +1,69 @@
+import { expect, test } from 'vitest';
+import { machineFindings } from '#deploy/features/look/machine-findings.ts';
+import { known, unknown } from '#deploy/planner/world/world.ts';
+import type { MachineInventory, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
+import { node } from './seen.ts';
+
+const fe = (more: Partial<RunningNode> = {}): RunningNode =>
+  node('fe', { conf: 'JAVA_OPTS = "-Xmx8192m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n', ...more });
+
+const machine = (nodes: readonly RunningNode[], facts: Record<string, string> = {}): MachineInventory => ({
+  facts: { last_oom_kill: '', swap_kib: '0', huge_pages: 'always [madvise] never', swappiness: '0', ...facts },
+  nodes,
+  root: true,
+});
+
+const told = (...machines: MachineInventory[]): string[] =>
+  machineFindings({
+    '10.0.0.99': unknown('SSH does not answer'),
+    ...Object.fromEntries(machines.map((one, at) => [`10.0.0.${11 + at}`, known(one)])),
+  }).map(({ level, code, text }) => `${level} ${code}: ${text}`);
+
+test('machines that are alike and well set have none', () => {
+  expect(told(machine([fe()]), machine([fe()]))).toEqual([]);
+});
+
+test('an FE stops when the disk of its metadata is nearly full', () => {
+  const meta = (free: number) => machine([fe({ meta: { path: '/data/fe/meta', free, total: 100e9 } })]);
+  expect(told(meta(5.3e9), meta(9e9), meta(11e9))).toEqual([
+    'bad meta-disk: The disk with the metadata of the FE on 10.0.0.11 (/data/fe/meta) has 5.3 GB free.',
+    'warning meta-disk: The disk with the metadata of the FE on 10.0.0.12 (/data/fe/meta) has 9.0 GB free.',
+  ]);
+});
+
+test('what hurts StarRocks is said once for all machines that have it', () => {
+  const swapping = machine([], { swap_kib: '1000', huge_pages: '[always] madvise never' });
+  expect(told(swapping, swapping)).toEqual([
+    'warning swap: Swap is used on 10.0.0.11–12.',
+    'warning huge-pages: Transparent huge pages are set to always on 10.0.0.11–12.',
+  ]);
+});
+
+test('JVM options, limits and kernel settings are compared; secrets are not shown', () => {
+  const other = fe({
+    conf: 'JAVA_OPTS="-Xmx4096m -XX:+UseG1GC -Dsun.security.krb5.debug=true -Djavax.net.ssl.trustStorePassword=hunter2"',
+    limits: { nofile: '1024', nproc: '65535' },
+  });
+  expect(told(machine([fe()]), machine([fe()]), machine([other], { swappiness: '60' }))).toEqual([
+    'warning machines-differ: Machines differ in swappiness: 0, but 60 on 10.0.0.13.',
+    'warning fe-settings: FEs differ in -Djavax.net.ssl.trustStorePassword: the default, but a secret on 10.0.0.13.',
+    'warning fe-settings: FEs differ in -Xmx: 8192m, but 4096m on 10.0.0.13.',
+    'warning fe-settings: FEs differ in open files: 655350, but 1024 on 10.0.0.13.',
+  ]);
+});
+
+test('the JVM options that are compared are those that the start script uses', () => {
+  const later = fe({
+    conf: `${fe().conf}JAVA_OPTS_FOR_JDK_11 = "-Xmx4096m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n`,
+  });
+  expect(told(machine([fe()]), machine([fe()]), machine([later]))).toEqual([
+    'warning fe-settings: FEs differ in -Xmx: 8192m, but 4096m on 10.0.0.13.',
+  ]);
+});
+
+test('StarRocks without containers is named with what started it', () => {
+  const plain = { container: null, home: '/home/sr/fe' };
+  expect(told(machine([fe({ ...plain, unit: 'starrocks-fe.service' })]), machine([fe(plain)]))).toEqual([
+    'warning no-container: 2 nodes run without a container on 10.0.0.11–12, such as /home/sr/fe (by starrocks-fe.service).',
+  ]);
+});

@@ -1,0 +1,88 @@
+import { expect, test } from 'vitest';
+import { assessCluster } from '#deploy/features/look/assessment.ts';
+import { assessmentPage } from '#deploy/features/look/page.ts';
+import { known, unknown } from '#deploy/planner/world/world.ts';
+import type { MachineInventory, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
+import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
+import { textWidth } from '#deploy/report/terminal-text.ts';
+import { backend, cluster, frontend } from './seen.ts';
+
+const shown = (seen: ClusterSurvey): string => assessmentPage(assessCluster(seen), 'never');
+const widest = (text: string): number => Math.max(...text.split('\n').map(textWidth));
+
+test('three machines fit on a screen, with what the next release asks for', () => {
+  const seen = cluster(3, { fe_settings: { '10.0.0.12': unknown('10.0.0.12:9030 cannot be reached') } });
+  expect(shown(seen)).toMatchSnapshot();
+});
+
+test('StarRocks without containers is not taken over, but the way is said', () => {
+  const node = (kind: 'fe' | 'be', unit: string): RunningNode => ({
+    kind,
+    unit,
+    home: `/home/sr/${kind}`,
+    container: null,
+    conf: null,
+    env: {},
+    meta: null,
+    limits: { nofile: '655350', nproc: '65535' },
+    user: '0:0',
+    cpuset: '',
+    memory_nodes: '',
+  });
+  const machine = (unit: string) =>
+    known({ facts: {}, root: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineInventory);
+  const machines = { '10.0.0.11': machine('starrocks-fe.service'), '10.0.0.12': machine('starrocks-fe.service') };
+  const text = assessmentPage(assessCluster(cluster(3), machines), 'never');
+  expect(text.slice(text.indexOf('From processes'))).toMatchSnapshot();
+});
+
+test('without a majority, an FE that does not answer is unknown, whatever the asked one remembers', () => {
+  const silent = unknown('10.0.0.12:9030 cannot be reached');
+  const { fe_settings } = cluster(3);
+  const seen = cluster(3, { led: false, fe_settings: { ...fe_settings, '10.0.0.12': silent, '10.0.0.13': silent } });
+  const text = assessmentPage(assessCluster(seen, { '10.0.0.12': unknown('no route to host') }), 'never');
+  expect(text).toMatch(/^10\.0\.0\.12 +unknown +unknown .+ not known: no answer$/m);
+  // Its machine may still run the BE.
+  expect(text).toMatch(/^10\.0\.0\.13 +unknown +1 /m);
+  expect(text).toContain('✗ The FE on 10.0.0.13 does not answer.');
+});
+
+test('thirty machines that are alike take a line for each kind', () => {
+  const seen = cluster(30);
+  const one = { ...seen, backends: seen.backends.map((row, at) => (at === 20 ? { ...row, alive: false } : row)) };
+  expect(shown(one).split('\n').slice(2, 10)).toMatchSnapshot();
+});
+
+test('no line is wider than 80 columns, and names of tables cannot act on the terminal', () => {
+  const long = `shop.${'äußerst_lang_'.repeat(12)}`;
+  const text = shown({
+    ...cluster(3),
+    thin_tables: known({ one_replica: [long, 'shop.\u001b[2J', 'a.b'], two_replicas: ['数据库.订单'], cut: true }),
+    backends: [backend('10.0.0.11'), backend('warehouse-node-17.frankfurt.example.com', { alive: false })],
+  });
+  expect(widest(text)).toBeLessThanOrEqual(80);
+  expect(text).not.toContain('\u001b');
+  expect(text).toContain('shop.\\x1b[2J');
+  expect(text).toContain('数据库.订单');
+});
+
+test('the page says which releases run during an upgrade', () => {
+  const [, ...others] = cluster(3).frontends;
+  const text = shown({
+    ...cluster(3),
+    frontends: [frontend('10.0.0.11', { role: 'LEADER', version: '4.2.0-1234567' }), ...others],
+  });
+  expect(text).toMatch(/^StarRocks 4\.1\.8 and 4\.2\.0 at /);
+  expect(text).toMatch(/^10\.0\.0\.11 {2}leader {4}1 {3}4\.2\.0 4\.1\.8 /m);
+});
+
+test('a compute node beside BEs is counted and shown, and does not stand in for them', () => {
+  const compute_nodes = ['10.0.0.11', '10.0.0.12'].map(host => backend(host, { computes: true, tablet_num: 0 }));
+  const text = shown(cluster(3, { compute_nodes }));
+  expect(text).toMatch(/: 3 FEs, 3 BEs, 2 CNs; all run\.\n/);
+  expect(text).toMatch(/^10\.0\.0\.12 +follower +1 \+ 1 CN /m);
+  const dead = compute_nodes.map(row => ({ ...row, alive: false }));
+  expect(shown(cluster(3, { compute_nodes: dead }))).toMatch(/^10\.0\.0\.12 +follower +1 \+ CN down /m);
+  const [first] = assessCluster(cluster(3, { compute_nodes, backends: [backend('10.0.0.11')] })).machines;
+  expect(first?.if_it_fails.why).toBe('outage: no other BEs run');
+});

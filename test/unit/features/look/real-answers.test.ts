@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest';
+import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
+import { known } from '#deploy/planner/world/world.ts';
+import type { RunningNode } from '#deploy/remote/machine/machine-seen.ts';
+import { parseChangedBeSettings, parseStorageDisks } from '#deploy/remote/starrocks/survey-statements.ts';
+import { transcript } from '../../remote/starrocks/transcript.ts';
+import { cluster, container, node } from './seen.ts';
+
+test('of the 21 settings that a BE prints otherwise than their defaults, four were set', () => {
+  expect(Object.keys(parseChangedBeSettings(transcript('4.1/be-configs-that-differ.tsv'))['10002'] ?? {})).toEqual([
+    'mem_limit',
+    'min_file_descriptor_number',
+    'priority_networks',
+    'sys_log_roll_mode',
+  ]);
+});
+
+test('a BE that is down has told no settings, so none are guessed', () => {
+  const seen = cluster(2, { be_settings: known({ '10011': { mem_limit: '3G' } }) });
+  const backends = seen.backends.map((row, at) => ({ ...row, alive: at === 0 }));
+  const { text, notes } = importRunningCluster({ ...seen, backends }, {}, null);
+  expect(text.match(/mem_limit: .*/g)).toEqual(['mem_limit: 3G']);
+  expect(notes).toContain('The memory limit and the settings of the BE on 10.0.0.12 are not known.');
+});
+
+const mounts = { '/opt/starrocks/be/storage': '/ssd', '/opt/starrocks/be/storage-1': '/hdd' };
+
+function imported(disks: string, be: Partial<RunningNode>) {
+  const seen = cluster(1, { disks: { '10011': known(parseStorageDisks(transcript(`4.1/${disks}.tsv`))) } }, 1);
+  const nodes = [node('fe'), node('be', { container: container({ mounts }), ...be })];
+  return importRunningCluster(seen, { '10.0.0.11': known({ facts: {}, root: true, nodes }) }, null);
+}
+
+const SSD_AND_HDD = /- path: \/ssd\n +medium: SSD\n +- path: \/hdd\n(?! +medium)/;
+
+test('the medium of a disk is the one that its BE has reported', () => {
+  expect(imported('proc-backend-two-disks', {}).text).toMatch(SSD_AND_HDD);
+});
+
+test('a new leader shows each disk as an HDD until then, so the conf file decides', () => {
+  const conf = 'storage_root_path = /opt/starrocks/be/storage/, medium:ssd; /opt/starrocks/be/storage-1\n';
+  expect(imported('proc-backend-after-leader-start', { conf }).text).toMatch(SSD_AND_HDD);
+  expect(imported('proc-backend-after-leader-start', { conf: null }).notes).toContain(
+    'The medium of /ssd on 10.0.0.11 is not known: write `medium: SSD` if the BE has it so.',
+  );
+});
+
+test('a mounted conf folder is no strange mount: only its further files are missing', () => {
+  const be = { container: container({ mounts: { ...mounts, '/opt/starrocks/be/conf': '/srv/be/conf' } }) };
+  expect(imported('proc-backend-two-disks', be).notes.filter(note => note.includes('conf'))).toEqual([
+    'Of /srv/be/conf, only be.conf was read: name other files that the BE needs under `be_files`.',
+  ]);
+});

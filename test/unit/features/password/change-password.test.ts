@@ -1,0 +1,247 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { DeployError } from '#deploy/base/error.ts';
+import { passwordHash } from '#deploy/base/safe-text/password-hash.ts';
+import { type PasswordChangeRequest, runPasswordChange } from '#deploy/features/password/change-password.ts';
+import type { MachineSession } from '#deploy/remote/machine/session.ts';
+import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
+import { LiveCluster } from '#deploy/remote/starrocks/live-cluster.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { formsOf } from '../../../e2e/secret-forms.ts';
+import { cluster, deployed, emptyMachine } from '../../planner/plan/worlds.ts';
+import { type Answer, dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';
+import { transcript } from '../../remote/starrocks/transcript.ts';
+import { runOptions } from '../../run/run-options.ts';
+
+const [OLD, NEW] = ['the old "one"', 'the new\\one'] as const;
+const change: PasswordChangeRequest = {
+  user: 'root',
+  old: OLD,
+  wanted: NEW,
+  oldVariable: 'STARROCKS_PASSWORD',
+  newVariable: 'STARROCKS_PASSWORD_NEW',
+};
+
+const desired = cluster([{}, {}, {}]);
+const LEADER = '10.0.0.3';
+
+/** The transcript's machines have the addresses 10.88.0.11 to 13. */
+const frontends = transcript('3.3/show-frontends.tsv').map(row =>
+  Object.fromEntries(Object.entries(row).map(([name, value]) => [name, value.replaceAll('10.88.0.1', '10.0.0.')])),
+);
+
+/** Three FEs that share root's password. */
+const fes = new Map<string, FakeFe>();
+const locked: string[] = [];
+let records: string[] = [];
+/** FEs that do not follow the leader. */
+let deaf: readonly string[] = [];
+let validates = 'false';
+
+const fe = (address: string): FakeFe => {
+  const found = fes.get(address);
+  if (found === undefined) throw new Error(address);
+  return found;
+};
+
+function answer(sql: string): Answer {
+  if (sql === 'SHOW FRONTENDS') return frontends;
+  if (sql.startsWith('SHOW ')) return [];
+  if (sql.startsWith('ADMIN SHOW')) return [{ Key: 'enable_validate_password', Value: validates }];
+  const hash = /^SET PASSWORD = '(.+)'$/.exec(sql)?.[1];
+  const word = [NEW, OLD].find(one => passwordHash(one) === hash);
+  if (word !== undefined) for (const [address, one] of fes) if (!deaf.includes(address)) one.password = word;
+  return 'ok';
+}
+
+const statements = (begin: string): string[] =>
+  [...fes].flatMap(([address, one]) => one.statements.filter(sql => sql.startsWith(begin)).map(() => address));
+
+beforeEach(async () => {
+  for (const { address } of desired.hosts) fes.set(address, Object.assign(await fakeFe(answer), { password: OLD }));
+  const asks = [...fes].map(
+    ([address, { port }]): MachineRoute => ({ address, clock_skew_ms: 0, forward: () => dial(port) }),
+  );
+  vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockResolvedValue(deployed(desired).hosts);
+  vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
+  vi.spyOn(ClusterMachines.prototype, 'locked', 'get').mockImplementation(() => new Set(locked));
+  vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
+    locked.push(address);
+    return { lock: async () => ({ locked: true, machine: emptyMachine() }) } as unknown as MachineSession;
+  });
+  vi.spyOn(ClusterMachines.prototype, 'record').mockImplementation(async (_addresses, text) => {
+    records.push(text);
+    return [];
+  });
+});
+
+afterEach(async () => {
+  vi.restoreAllMocks();
+  for (const one of fes.values()) await one.close();
+  fes.clear();
+  [locked.length, records, deaf, validates] = [0, [], [], 'false'];
+});
+
+const options = runOptions(desired, { mode: 'password', password: OLD, secrets: [OLD, NEW] });
+
+const run = (more: Partial<PasswordChangeRequest> = {}, dryRun = false) =>
+  runPasswordChange({ ...options, dryRun }, { ...change, ...more }, { limitMs: 500, pauseMs: 20 });
+const problems = async (more: Partial<PasswordChangeRequest> = {}) => {
+  const { outcome, problems } = await run(more);
+  return [outcome, ...problems.map(({ code, message }) => `${code} ${message}`)];
+};
+
+describe("another password of root's", () => {
+  it('is sent to the leader alone, under the lock, and tried at every FE', async () => {
+    const report = await run();
+    expect(report).toMatchObject({ outcome: 'changed', problems: [], dangers: [] });
+    expect(report.hosts.map(({ address, outcome }) => [address, outcome])).toEqual([
+      ['10.0.0.1', 'applied'],
+      ['10.0.0.2', 'applied'],
+      [LEADER, 'applied'],
+    ]);
+    expect(report.todo).toMatch(/^Now put it into STARROCKS_PASSWORD, .+E_PASSWORD_WRONG\./);
+    expect([statements('SET PASSWORD'), locked]).toEqual([[LEADER], ['10.0.0.1', '10.0.0.2']]);
+  });
+
+  it('leaves a record, and neither it nor the report holds a password or its hash', async () => {
+    const report = await run();
+    expect(JSON.parse(records.join())).toMatchObject({ mode: 'password', outcome: 'changed', actor: 'ada' });
+    const told = JSON.stringify([report, records]);
+    expect([OLD, NEW].flatMap(one => [...formsOf(one), passwordHash(one)]).filter(one => told.includes(one))).toEqual(
+      [],
+    );
+  });
+
+  it('is only shown by a dry run', async () => {
+    const { outcome, steps } = await run({}, true);
+    expect([outcome, steps]).toMatchObject(['differs', [{ title: "set root's password", outcome: 'planned' }]]);
+    expect([statements('SET PASSWORD'), locked, records]).toEqual([[], [], []]);
+  });
+
+  it('is found there already by the run after one that was killed', async () => {
+    for (const one of fes.values()) one.password = NEW;
+    const report = await run();
+    expect(report).toMatchObject({ outcome: 'converged', problems: [], steps: [] });
+    expect(report.todo).toMatch(/^Now put it into STARROCKS_PASSWORD, /);
+    expect((await run({ old: NEW })).todo).toBe('STARROCKS_PASSWORD holds it too, so nothing is left to do.');
+    expect([statements('SET PASSWORD'), locked, records]).toEqual([[], [], []]);
+  });
+
+  it('is given to a root that has none', async () => {
+    for (const one of fes.values()) one.password = '';
+    for (const old of [null, OLD]) {
+      const report = await run({ old });
+      expect([report.outcome, fe(LEADER).password]).toEqual(['changed', NEW]);
+      for (const one of fes.values()) one.password = '';
+    }
+  });
+
+  it('is sent once, though the answer is lost', async () => {
+    fe(LEADER).answer = sql => {
+      const said = answer(sql);
+      return sql.startsWith('SET PASSWORD') ? 'cut' : said;
+    };
+    expect(await problems()).toEqual(['changed']);
+    expect(statements('SET PASSWORD')).toEqual([LEADER]);
+  });
+});
+
+describe('an FE that does not take the new password', () => {
+  it('is waited for while it lags behind the leader', async () => {
+    deaf = ['10.0.0.1'];
+    fe(LEADER).answer = sql => {
+      if (sql.startsWith('SET PASSWORD')) setTimeout(() => (fe('10.0.0.1').password = NEW), 200);
+      return answer(sql);
+    };
+    expect(await problems()).toEqual(['changed']);
+  });
+
+  it('makes the run fail after that, which says what to do with the new one all the same', async () => {
+    deaf = ['10.0.0.1'];
+    const { outcome, problems: found } = await run();
+    expect([outcome, found]).toMatchObject([
+      'failed',
+      [
+        {
+          code: 'E_PASSWORD_WRONG',
+          host: '10.0.0.1',
+          hint: expect.stringContaining('Now put it into STARROCKS_PASSWORD'),
+        },
+      ],
+    ]);
+  });
+
+  it('does not stop the change if it is down, and the report names it', async () => {
+    await fe('10.0.0.1').close();
+    const { outcome, hosts, dangers } = await run();
+    expect([outcome, hosts[0]?.outcome, dangers]).toEqual([
+      'changed',
+      'not-reached',
+      [expect.stringMatching(/^The FE on 10\.0\.0\.1 could not be asked \(10\.0\.0\.1:9030 is closed\)\./)],
+    ]);
+  });
+
+  it('is named if its machine was not reached, also that of the leader', async () => {
+    const asks = [...fes].map(
+      ([address, { port }]): MachineRoute => ({ address, clock_skew_ms: 0, forward: () => dial(port) }),
+    );
+    vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks.filter(({ address }) => address !== LEADER));
+    const gone = new DeployError({ code: 'E_UNREACHABLE', message: 'It is away.', hint: '' });
+    vi.spyOn(ClusterMachines.prototype, 'unreached', 'get').mockReturnValue(new Map([[LEADER, gone]]));
+    const { outcome, dangers } = await run();
+    expect([outcome, dangers]).toEqual([
+      'changed',
+      [expect.stringContaining(`on ${LEADER} could not be asked (It is away)`)],
+    ]);
+    expect(fe(LEADER).password).toBe(NEW);
+  });
+});
+
+describe('nothing is changed', () => {
+  afterEach(() => expect([statements('SET PASSWORD'), locked, records]).toEqual([[], [], []]));
+
+  it('if root has neither password', async () => {
+    for (const one of fes.values()) one.password = 'a third one';
+    expect(await problems()).toEqual([
+      'refused',
+      'E_PASSWORD_WRONG The StarRocks user root has neither the password in STARROCKS_PASSWORD nor the one in STARROCKS_PASSWORD_NEW.',
+    ]);
+    expect(await problems({ old: null })).toEqual(['refused', expect.stringContaining('STARROCKS_PASSWORD is empty')]);
+  });
+
+  it('if somebody else has just changed it, and followers do not know yet', async () => {
+    fe(LEADER).password = 'a third one';
+    expect(await problems()).toEqual(['refused', expect.stringContaining('E_PASSWORD_WRONG')]);
+  });
+
+  it('if no FE answers', async () => {
+    for (const one of fes.values()) await one.close();
+    expect(await problems()).toEqual(['refused', expect.stringMatching(/^E_NO_LEADER .+10\.0\.0\.1:9030 is closed/)]);
+  });
+
+  it('if no machine was reached, each with its reason', async () => {
+    vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue([]);
+    const gone = (host: string) =>
+      new DeployError({ code: 'E_UNREACHABLE', host, message: `${host} is away.`, hint: '' });
+    const unreached = new Map(desired.hosts.map(({ address }) => [address, gone(address)]));
+    vi.spyOn(ClusterMachines.prototype, 'unreached', 'get').mockReturnValue(unreached);
+    const { outcome, problems: found } = await run();
+    expect([outcome, found]).toMatchObject([
+      'refused',
+      [{ code: 'E_UNREACHABLE', host: '10.0.0.1', detail: ['10.0.0.2 is away.', '10.0.0.3 is away.'] }],
+    ]);
+  });
+
+  it.each([
+    ['Short1', 'has fewer than 8 characters'],
+    ['long but no digit', 'lacks a digit'],
+  ])('if StarRocks wants better ones than %s', async (wanted, why) => {
+    validates = 'true';
+    expect(await problems({ wanted })).toEqual(['refused', expect.stringContaining(why)]);
+  });
+});
+
+it('names the machines that did not take the record in one sentence, as a deploy does', async () => {
+  vi.spyOn(ClusterMachines.prototype, 'record').mockResolvedValue(['10.0.0.1', '10.0.0.2']);
+  expect((await run()).dangers).toEqual(['The record of this run could not be written on 10.0.0.1, 10.0.0.2.']);
+});

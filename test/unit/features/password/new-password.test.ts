@@ -1,0 +1,76 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { changePassword, readNewPassword } from '#deploy/features/password/change-password.ts';
+import type { RunInput } from '#deploy/run/prepare-run.ts';
+import { Project } from '../../../e2e/project.ts';
+import { keyPair } from '../../../sandbox/key-pair.ts';
+import { three, yaml } from '../../planner/review/sides.ts';
+
+describe('a new password', () => {
+  it('may contain quotes and blanks, and ends before a line break that an editor has added', () => {
+    expect(readNewPassword(`it's "new"  \\ ü\r\n`, 'NEW')).toBe(`it's "new"  \\ ü`);
+  });
+
+  it.each([
+    [undefined, 'NEW is empty'],
+    ['\n', 'NEW is empty'],
+    ['one\ntwo', 'NEW has several lines or a control character'],
+    ['one\ttwo', 'NEW has several lines or a control character'],
+    [' one', 'NEW begins or ends with a blank'],
+  ])('is refused with the reason: %j', (value, why) => {
+    expect(() => readNewPassword(value, 'NEW')).toThrow(`The password was not changed: ${why}.`);
+  });
+});
+
+describe('a change of the password', () => {
+  let project: Project;
+  const { private: privateKey } = keyPair();
+  beforeAll(() => {
+    project = new Project(privateKey);
+  });
+  afterAll(() => project.remove());
+
+  /** @returns the problem with which it ends before it looks at any machine */
+  async function refused(password: string, more: Partial<RunInput> = {}, variable: string | null = null) {
+    project.compile(yaml(three).replace('3.3.18', `3.3.18, password: ${password}`));
+    const input: RunInput = {
+      mode: 'password',
+      generated: project.generated,
+      clusterFile: null,
+      knownHosts: '',
+      parallelism: 1,
+      credentials: { privateKey, passphrase: null },
+      password: null,
+      token: null,
+      hosts: [],
+      service: '',
+      reason: '',
+      approved: '',
+      timeouts: '',
+      dryRun: true,
+      checkWrites: false,
+      ...more,
+    };
+    const env = { STARROCKS_PASSWORD: 'old' };
+    const { signal } = new AbortController();
+    return changePassword(input, { variable, value: null }, env, () => undefined, signal).then(
+      () => 'not refused',
+      error => `${error.problem.code} ${error.problem.message}`,
+    );
+  }
+
+  it('reads the new one from the variable of the old one with _NEW behind it, or from another', async () => {
+    expect(await refused('true')).toContain('E_NEW_PASSWORD');
+    expect(await refused('true')).toContain('STARROCKS_PASSWORD_NEW is empty');
+    expect(await refused('ROOT_PASSWORD')).toContain('ROOT_PASSWORD_NEW is empty');
+    expect(await refused('true', {}, 'NEXT_PASSWORD')).toContain('NEXT_PASSWORD is empty');
+  });
+
+  it('is refused where cluster.yaml knows no password, as every deploy after it would fail', async () => {
+    expect(await refused('false')).toBe('E_PASSWORD_MISSING cluster.yaml does not say that root has a password.');
+  });
+
+  it('is refused for some hosts or one service', async () => {
+    expect(await refused('true', { hosts: ['192.168.1.10'] })).toContain('E_INPUT');
+    expect(await refused('true', { service: 'starrocks-fe' })).toContain('E_INPUT');
+  });
+});

@@ -1,0 +1,350 @@
+import { spawnSync } from 'node:child_process';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import {
+  evaluateAllConditions,
+  evaluatePreflight,
+  type MachineCheck,
+  runMachineChecks,
+} from '#deploy/diagnose/machine-checks.ts';
+import { MACHINE_CONDITIONS } from '#deploy/planner/conditions/all-conditions.ts';
+import { shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { allServicesOf } from '#deploy/planner/world/placement.ts';
+import { known, type ObservedMachine, reachedMachines, unknown, type World } from '#deploy/planner/world/world.ts';
+import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
+import {
+  boundToNode,
+  checksOf,
+  desired,
+  examined,
+  good,
+  type Lack,
+  lacking,
+  other,
+  wellMachine,
+  withoutRights,
+} from './examined.ts';
+
+/** Both machines watch the cluster too. */
+const two = boundToNode(cluster([{ tools: '' }, { tools: '' }]));
+
+/** Two new machines: on the first one, all these things are wrong. */
+function machineWith(lacks: readonly Lack[]) {
+  const images = Object.fromEntries(two.hosts.flatMap(allServicesOf).map(({ image }) => [image, 'sha256:a']));
+  const machine: ObservedMachine = Object.assign({}, wellMachine(), { images }, ...lacks.map(one => one.machine));
+  const answer = {
+    containers: {},
+    logs: [],
+    machine: Object.assign({}, good, ...lacks.map(one => one.facts)),
+    reach: Object.assign({}, ...lacks.map(one => one.reach)),
+  };
+  const world: World = {
+    ...emptyWorld(two),
+    hosts: { '10.0.0.1': known(machine), '10.0.0.2': known({ ...wellMachine(), images }) },
+  };
+  return { answer, world };
+}
+
+/** What `doctor` finds on both machines. */
+function foundOnBoth(lacks: readonly Lack[]): MachineCheck[] {
+  const { answer, world } = machineWith(lacks);
+  const fleet = { desired: two, machines: reachedMachines(world.hosts) };
+  const answers = [answer, { machine: good, reach: {} }];
+  return two.hosts
+    .flatMap((host, at) => {
+      const machine = fleet.machines.get(host.address) ?? wellMachine();
+      return runMachineChecks({ host, machine, fleet, answer: answers[at] ?? answer });
+    })
+    .filter(({ level }) => level === 'fail' || level === 'warn');
+}
+
+const found = (lacks: readonly Lack[]) => foundOnBoth(lacks).filter(({ host }) => host === '10.0.0.1');
+
+/** What a first deploy says before it changes anything: the refusals of its plan, or else what the machine answers. */
+function told(lacks: readonly Lack[]): string[] {
+  const { answer, world } = machineWith(lacks);
+  const { problems } = makePlan(two, world, everything);
+  const asked = evaluatePreflight({ cluster: two, files: new Map() }, world, new Map([['10.0.0.1', answer]]));
+  const { warnings } = problems.length > 0 ? { warnings: [] } : asked;
+  return [
+    ...(problems.length > 0 ? problems : asked.problems).map(({ message, hint }) => `${message} ${hint}`),
+    ...warnings,
+  ];
+}
+
+describe('doctor and a deploy', () => {
+  it.each(lacking)('judge "%s" alike: the same sentence and the same fix', (check, lack, level, seen, fix) => {
+    const [one, ...more] = found([lack]);
+    expect(one).toEqual({
+      host: '10.0.0.1',
+      check,
+      level,
+      seen: expect.stringContaining(seen),
+      mend: expect.stringContaining(fix),
+    });
+    // A machine with too little for its nodes is a small one, too.
+    expect(more.map(({ check }) => check).filter(name => name !== 'memory')).toEqual([]);
+    const deploy = told([lack]);
+    if (MACHINE_CONDITIONS.find(({ name }) => name === check)?.before === null) expect(deploy).toEqual([]);
+    else if (check !== 'SSH server forwards ports') {
+      expect(deploy).toEqual([expect.stringContaining(one?.seen ?? '')]);
+      const [, todo = ''] = /# (.*)$/.exec(one?.mend ?? '') ?? [];
+      expect(deploy).toEqual([expect.stringContaining(todo)]);
+    }
+  });
+
+  it('have a test for every condition', () => {
+    // names.test.ts has machines with names, and machine-checks.test.ts has machines that only send clients to others.
+    const ofProxies = ['HAProxy reaches the FEs', 'address of clients is free'];
+    const others = MACHINE_CONDITIONS.filter(({ on, name }) => on !== 'named' && !ofProxies.includes(name));
+    expect(others.map(({ name }) => name).toSorted()).toEqual(lacking.map(([check]) => check).toSorted());
+  });
+
+  it('never contradict each other, whatever is wrong at the same time', () => {
+    const lacks = fc.subarray(lacking.map(([, lack]) => lack));
+    fc.assert(
+      fc.property(lacks, wrong => {
+        const checks = foundOnBoth(wrong);
+        for (const sentence of told(wrong))
+          expect(checks.filter(({ seen }) => sentence.includes(seen)).map(({ level }) => level)).not.toEqual([]);
+      }),
+      { numRuns: 500 },
+    );
+  });
+});
+
+describe('a machine', () => {
+  it('on which nothing is missing passes every check, and there are more than thirty', () => {
+    const checked = checksOf();
+    expect(checked.filter(one => one.level !== 'ok')).toEqual([]);
+    expect(checked.length).toBeGreaterThan(30);
+    expect(new Set(checked.map(one => one.check)).size).toBe(checked.length);
+  });
+
+  it.each([
+    ['yes', /^# To be root there, write `ssh: \{ user: root, sudo: true \}`/],
+    ['no', /sudoers\.d\/starrocks-ha {3}# To be root there, write `ssh:/],
+  ])('where the user needs to be root is told that alone, with sudo allowed: %s', (sudo, mend) => {
+    const docker = unknown('the SSH user may not use it (permission denied on its socket)');
+    expect(checksOf({ sudo, swap_kib: '9' }, { ...wellMachine(), docker, visitor: true })).toEqual([
+      {
+        host: '10.0.0.1',
+        check: 'root, or sudo without a password',
+        level: 'fail',
+        seen: expect.stringMatching(/^root is not root on 10\.0\.0\.1\. .*the group docker is not enough/),
+        mend: expect.stringMatching(mend),
+      },
+    ]);
+  });
+
+  it('of another cluster is told that alone', () => {
+    const lacks = [{ machine: { marker: other, strangers: ['the container x'], memory: 1 } }];
+    expect(found(lacks).map(({ check }) => check)).toEqual(['belongs to no other cluster']);
+  });
+
+  it('of which nothing is known is not taken for a good one, nor for a bad one', () => {
+    const { answer: _, ...silent } = examined({}, { ...wellMachine(), disks: [] });
+    const levels = new Map(runMachineChecks(silent).map(one => [one.check, one.level]));
+    const unasked = lacking.flatMap(([check, { facts }]) => (facts === undefined ? [] : [check]));
+    const asRoot = unasked.filter(check => check !== 'root, or sudo without a password');
+    for (const check of [...asRoot, 'deploy_dir can be written', 'reaches the other machines'])
+      expect([check, levels.get(check)]).toEqual([check, 'unknown']);
+  });
+
+  it('without a BE is not measured by what only a BE needs', () => {
+    const names = checksOf({ avx2: 'no' }, wellMachine(), cluster([{ be: 0 }])).map(one => one.check);
+    expect(names).not.toContain('AVX2');
+    expect(names).not.toContain('vm.max_map_count');
+  });
+
+  it('that only watches the cluster needs Docker, but neither the memory nor the kernel of a node', () => {
+    const idle = cluster([{ fe: null, be: 0, tools: '' }]);
+    const small = { ...wellMachine(), memory: 2 ** 30 };
+    const checked = checksOf({ cpus: '1', swap_kib: '99', swappiness: '60', huge_pages: '[always]' }, small, idle);
+    expect(checked.filter(({ level }) => level !== 'ok').map(({ check, seen }) => [check, seen])).toEqual([
+      ['images', expect.stringContaining('prometheus:13.3.3, alertmanager:13.3.3, grafana:13.3.3')],
+    ]);
+    expect(checked.map(({ check }) => check)).toContain('Docker Engine');
+  });
+
+  it('with Docker’s limit low and the right to raise it passes', () => {
+    const limits = checksOf({ docker_nofile: '1024' }).find(one => one.check === 'limits that Docker may give');
+    expect(limits?.level).toBe('ok');
+  });
+});
+
+describe('limits that cluster.yaml lowers', () => {
+  it('are what Docker has to give', () => {
+    const low = { docker_nofile: '20000', docker_caps: '00000000a80425fb' };
+    const files = new Map([['.env', Buffer.from('NOFILE=20000\n')]]);
+    expect(checksOf(low, wellMachine(), desired, files).filter(one => one.level !== 'ok')).toEqual([]);
+  });
+});
+
+describe('a storage disk with little space', () => {
+  const used = (version: string, free: number) => {
+    const disk = { path: '/opt/starrocks-ha/data/be-0/storage', free, total: 100 * 1e9, access: 'writable' as const };
+    const machine: ObservedMachine = {
+      ...wellMachine(),
+      disks: [...wellMachine().disks.filter(one => one.path !== disk.path), disk],
+      be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', member: '7' } },
+    };
+    const from = { ...desired, version };
+    return checksOf({}, machine, from).find(one => one.check === 'disks of the BE storage')?.level;
+  };
+
+  it('may be full of cached external tables from 4.0 on, which leave a tenth of it free', () => {
+    expect([used('4.1.8', 15e9), used('4.1.8', 9e9), used('3.5.12', 15e9)]).toEqual(['ok', 'warn', 'warn']);
+  });
+});
+
+describe('packages are named as the distribution of the machine names them', () => {
+  const bare = { ...wellMachine(), docker: unknown('docker is not installed') };
+  const old = { ...wellMachine(), docker: unknown('the Compose plugin (docker compose, v2) is missing') };
+  const mend = (system: string, machine: ObservedMachine, check: string, facts = {}) =>
+    checksOf({ system, ...facts }, machine)
+      .find(one => one.check === check)
+      ?.mend.replace(/ *# .*/, '');
+
+  it.each([
+    [
+      'ubuntu debian 24.04',
+      'sudo apt-get install -y docker.io docker-compose-v2 && sudo systemctl enable --now docker',
+    ],
+    ['debian 13', 'sudo apt-get install -y docker.io docker-compose docker-cli && sudo systemctl enable --now docker'],
+    ['debian 12', '/linux/debian/gpg && echo'],
+    ['rocky rhel centos fedora 9.5', '/linux/centos/docker-ce.repo && sudo dnf install -y docker-ce '],
+    ['rhel fedora 9.5', '/linux/rhel/docker-ce.repo && sudo dnf install -y docker-ce '],
+    ['fedora 42', '/linux/fedora/docker-ce.repo && sudo dnf install -y docker-ce '],
+    ['amzn fedora 2023', ''],
+    ['', ''],
+  ])('%s: Docker', (system, command) => {
+    const line = mend(system, bare, 'Docker Engine');
+    if (command === '') expect(line).toBe('');
+    else expect(line).toContain(command);
+  });
+
+  it.each(['amzn fedora 2023', 'ol fedora 9.5', 'sles suse 15.6'])(
+    '%s: says that a person must install Docker',
+    system => {
+      const todo = (of: string) => checksOf({ system: of }, bare).find(one => one.check === 'Docker Engine')?.mend;
+      expect(todo(system)).toMatch(/by hand: `doctor --fix` does that only on .*Ubuntu.* https:/);
+      expect(todo('')).not.toContain('by hand');
+    },
+  );
+
+  it('a Docker with settings of its own keeps them', () => {
+    expect(mend('debian 13', bare, 'Docker Engine')).toContain('/etc/docker/daemon.json');
+    expect(mend('debian 13', bare, 'Docker Engine', { docker_conf: 'own' })).not.toContain('daemon.json');
+  });
+
+  it.each([
+    ['ubuntu debian 24.04', 'docker-ce', /install -y docker-compose-plugin$/],
+    ['ubuntu debian 24.04', 'docker.io', /install -y docker-compose-v2$/],
+    ['debian 12', 'docker-ce', /install -y docker-compose-plugin$/],
+    ['debian 12', 'docker.io', /^$/],
+    ['rhel fedora 9.5', 'docker-ce', /^sudo dnf install -y docker-compose-plugin$/],
+    ['rhel fedora 9.5', '', /^$/],
+  ])('%s with the engine of %s: Compose', (system, docker_package, command) => {
+    expect(mend(system, old, 'Docker Engine', { docker_package })).toMatch(command);
+  });
+
+  it.each([
+    ['rhel fedora 9.5', 'sudo dnf install -y chrony && sudo systemctl enable --now chronyd'],
+    ['sles suse 15.6', 'sudo zypper install -y chrony && sudo systemctl enable --now chronyd'],
+    ['debian 12', 'sudo apt-get update; sudo apt-get install -y chrony && sudo systemctl enable --now chrony'],
+  ])('%s: chrony', (system, command) => {
+    expect(mend(system, wellMachine(), 'clock is synchronised', { clock_synchronised: 'no' })).toBe(command);
+  });
+
+  it.each([
+    ['off', 'sudo timedatectl set-ntp true'],
+    // It reaches no time server: another one would not either.
+    ['on', ''],
+  ])('an NTP client that is there and %s is not replaced', (ntp_client, command) => {
+    const facts = { clock_synchronised: 'no', ntp_client };
+    expect(mend('debian 12', wellMachine(), 'clock is synchronised', facts)).toBe(command);
+  });
+});
+
+const shell = 'dash';
+const shellErrors = (input: string): string => spawnSync(shell, ['-n'], { input }).stderr.toString();
+
+describe('the command that mends', () => {
+  it('is one that a shell can read', () => {
+    for (const { check, mend } of lacking.flatMap(([, lack]) => found([lack])))
+      expect([check, shellErrors(mend)]).toEqual([check, '']);
+  });
+
+  it.each([
+    ['firewalld ', 'sudo firewall-cmd --permanent', 'address=10.0.0.2 port port=9010 protocol=tcp accept', '10.0.0.3'],
+    ['ufw ', 'sudo ufw allow proto tcp from 10.0.0.3 to any port 8030,8040,8060,9010,9020,9030,9050,9060,9070'],
+  ])('lets the other machines of the cluster through %sat the ports of this one', (firewall, ...words) => {
+    const three = cluster([{}, {}, {}]);
+    const mend = checksOf({ firewall }, wellMachine(), three).find(one => one.check === 'firewall')?.mend ?? '';
+    for (const word of words) expect(mend).toContain(word);
+    expect(shellErrors(mend)).toBe('');
+  });
+
+  it('holds no word of cluster.yaml that a shell would act on', () => {
+    const [host] = cluster([{}]).hosts;
+    if (host === undefined) throw new Error('there is a host');
+    const hostile = { ...host, deploy_dir: "/srv/$(reboot)'; x", ssh: { ...host.ssh, user: 'a; reboot' } };
+    const disks = [{ path: hostile.deploy_dir, free: 1, total: 1, access: 'forbidden' as const }];
+    const from: ClusterJson = { ...desired, hosts: [hostile] };
+    const facts = { inodes_free: '1', mount_options: 'noexec', selinux: 'Enforcing', sudo: 'no' };
+    const mendOf = (name: string, machine: ObservedMachine) =>
+      checksOf(facts, machine, from).find(({ check }) => check === name)?.mend;
+    for (const check of ['deploy_dir can be written', 'inodes', 'SELinux', 'deploy_dir allows programs'])
+      expect(mendOf(check, { ...wellMachine(), disks })).toContain("'/srv/$(reboot)'\\''; x'");
+    const visitor = { ...wellMachine(), ...withoutRights };
+    expect(mendOf('root, or sudo without a password', visitor)).toContain("'a; reboot ALL=");
+  });
+});
+
+describe('what `doctor --fix` may do', () => {
+  const changesOf = (facts: Readonly<Record<string, string>>, machine = wellMachine()) =>
+    evaluateAllConditions(examined(facts, machine)).flatMap(({ changes = [] }) => changes);
+
+  it('holds no change that could hurt what else runs there', () => {
+    const hurts = /\b(reboot|restart|kill|rm|remount|makestep|sshd|prune|purge|remove)\b/;
+    const all = lacking.flatMap(([check, { facts, machine }]) =>
+      changesOf(facts ?? {}, { ...wellMachine(), ...machine }).map(change => `${check}: ${JSON.stringify(change)}`),
+    );
+    expect(all.length).toBeGreaterThan(10);
+    expect(all.filter(change => hurts.test(change))).toEqual([]);
+  });
+
+  it.each([
+    ['switches swap off only while nothing is in it', { swap_kib: '9', swap_used_kib: '5' }],
+    ['lets containers outlive Docker only outside of a swarm', { live_restore: 'false', docker_swarm: 'active' }],
+    ['changes no settings of Docker that somebody has written', { live_restore: 'false', docker_conf: 'own' }],
+  ])('%s', (_what, facts) => {
+    expect(changesOf(facts)).toEqual([]);
+  });
+
+  it('opens a firewall only where it keeps other machines out', () => {
+    const firewall = 'ufw ';
+    const level = (shut_out: string) =>
+      checksOf({ firewall, shut_out }).find(({ check }) => check === 'firewall')?.level;
+    expect([level('yes'), level('no')]).toEqual(['warn', 'ok']);
+    const three = cluster([{}, {}, {}]);
+    const changes = (facts: Readonly<Record<string, string>>) =>
+      evaluateAllConditions(examined(facts, wellMachine(), three)).flatMap(one => one.changes ?? []);
+    expect(changes({ firewall, shut_out: 'yes' })).toHaveLength(2);
+    expect(changes({ firewall })).toEqual([]);
+  });
+
+  it('is what is printed', () => {
+    const settings = changesOf({ swappiness: '60', overcommit_memory: '0' });
+    expect(settings).toEqual([
+      { kind: 'setting', name: 'vm.swappiness', value: '0' },
+      { kind: 'setting', name: 'vm.overcommit_memory', value: '1' },
+    ]);
+    expect(shellCommandOfChanges(settings)).toBe(
+      "printf '%s\\n' '' 'vm.swappiness = 0\nvm.overcommit_memory = 1' | sudo tee -a /etc/sysctl.d/90-starrocks.conf && sudo sysctl -p /etc/sysctl.d/90-starrocks.conf",
+    );
+  });
+});

@@ -1,0 +1,61 @@
+import { expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
+import { refusalsOfResults } from '#deploy/planner/conditions/condition.ts';
+import { HOST_NAMES_RESOLVE, ownAddresses } from '#deploy/planner/conditions/host-names.ts';
+import { cluster } from '../plan/worlds.ts';
+import { examined, good, wellMachine } from './examined.ts';
+
+const NAME: Readonly<Record<string, string>> = { '10.0.0.1': 'db-1', '10.0.0.2': 'db-2', '10.0.0.3': 'db-3' };
+const named: ClusterJson = JSON.parse(
+  JSON.stringify(cluster([{}, {}, {}])).replaceAll(/10\.0\.0\.[123]/g, address => NAME[address] ?? address),
+);
+
+/** What `doctor` says of the first machine, which knows these names. */
+function found(known_names: string, own_addresses = 'db-1=10.0.0.1 db-2=10.0.0.2 db-3=10.0.0.3') {
+  const all = evaluateAllConditions(examined({ known_names, own_addresses }, wellMachine(), named));
+  const [one] = all.filter(({ name }) => name === HOST_NAMES_RESOLVE.name);
+  if (one === undefined) throw new Error('nobody looked at the names');
+  return {
+    level: one.level,
+    says: one.says.split('. ')[0],
+    command: one.command,
+    refused: refusalsOfResults('db-1', [one]),
+  };
+}
+
+it('a machine that knows all names in both directions is as it should be', () => {
+  expect(found('db-2=10.0.0.2=db-2 db-1=10.0.0.1=db-1 db-3=10.0.0.3=db-3').level).toBe('ok');
+  expect(found('db-1=10.0.0.1=? db-2=10.0.0.2=db-2 db-3=10.0.0.3=db-3').level).toBe('ok');
+});
+
+it.each([
+  ['db-1=127.0.1.1=db-1 db-2=10.0.0.2=db-2', 'db-1 is 127.0.1.1 on that machine itself', '10.0.0.1 db-1'],
+  ['db-1=10.0.0.1=db-1 db-2=?=? db-3=?=?', 'db-1 knows no address of db-2, db-3', "10.0.0.2 db-2' '10.0.0.3 db-3"],
+  ['db-1=10.0.0.1=db-1 db-2=10.0.0.7=db-2', 'On db-1, db-2 is 10.0.0.7, but that machine has 10.0.0.2', ''],
+])('a deploy is refused where a look-up gives %s', (known, says, lines) => {
+  const { level, refused, ...one } = found(known);
+  expect([level, refused.map(({ code }) => code)]).toEqual(['fail', ['E_NAMES']]);
+  expect(one.says).toContain(says);
+  expect(one.command).toBe(lines === '' ? '' : `printf '%s\\n' '' '${lines}' | sudo tee -a /etc/hosts`);
+});
+
+it('another name of an address is only told', () => {
+  const { level, says } = found('db-1=10.0.0.1=db-1 db-2=10.0.0.2=two.old');
+  expect([level, says]).toEqual(['warn', 'On db-1, 10.0.0.2 has two.old, not db-2']);
+});
+
+it('nobody looks up names in a cluster with addresses', () => {
+  expect(evaluateAllConditions(examined()).some(({ name }) => name === HOST_NAMES_RESOLVE.name)).toBe(false);
+});
+
+it('each machine knows its own address best, unless it is the one that Debian writes', () => {
+  const of = (at: number, known_names: string) => {
+    const { hosts } = named;
+    const one = examined({ known_names }, wellMachine(), { ...named, hosts: hosts.slice(at) });
+    return { ...one, answer: { machine: { ...good, known_names }, reach: {} } };
+  };
+  expect(ownAddresses([of(0, 'db-1=10.0.0.1=db-1 db-2=9.9.9.9=?'), of(1, 'db-2=127.0.1.1=db-2')])).toBe(
+    'db-1=10.0.0.1',
+  );
+});

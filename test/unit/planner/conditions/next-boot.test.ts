@@ -1,0 +1,112 @@
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
+import { type MachineChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
+import { makeChangeCommand } from '#deploy/remote/machine/make-change.ts';
+import { type ProbeQuestion, parseProbe, probeCommand } from '#deploy/remote/machine/probe.ts';
+import { Machine } from '../../remote/machine/machine.ts';
+import { examined } from './examined.ts';
+
+let machine: Machine;
+beforeEach(() => {
+  machine = new Machine('dash', { commands: 'all' });
+  machine.variables['MACHINE_ROOT'] = machine.root;
+});
+afterEach(() => machine.remove());
+
+function write(path: string, text: string): string {
+  const whole = join(machine.root, path);
+  mkdirSync(dirname(whole), { recursive: true });
+  writeFileSync(whole, text);
+  return whole;
+}
+
+/** What `doctor` finds on a machine that has these files, and lacks nothing else but what `facts` say. */
+async function found(facts: Readonly<Record<string, string>> = {}) {
+  const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.1', folder: '/', names: ['db-1', 'db-2'] }];
+  machine.fakeCommand('getent', 'exit 2');
+  const told = parseProbe(asked, (await machine.exec(probeCommand(asked))).stdout).machine;
+  const { late_settings = '?', hosts_template = '?', passing_lines = '?' } = told;
+  const all = evaluateAllConditions(examined({ late_settings, hosts_template, passing_lines, ...facts }));
+  return all.filter(({ level }) => level !== 'ok');
+}
+
+describe.each([
+  ['`doctor --fix`', makeChangeCommand],
+  ['the printed command', (change: MachineChange) => shellCommandOfChanges([change]).replace('sudo ', '')],
+])('%s', (_, command) => {
+  it.each(['10.0.0.1 db-1', '10.0.0.1 db-1\n'])('adds whole lines to a file with the text %j', async text => {
+    const path = write('hosts', text);
+    await machine.exec(command({ kind: 'add', path, lines: ['10.0.0.2 db-2', '10.0.0.3 %s\\n'] }));
+    expect(readFileSync(path, 'utf8').split(/\n+/)).toEqual(['10.0.0.1 db-1', '10.0.0.2 db-2', '10.0.0.3 %s\\n', '']);
+  });
+});
+
+describe('a setting of the kernel', () => {
+  it('that a later file takes back at boot is told, with that file', async () => {
+    write('etc/sysctl.d/90-starrocks.conf', 'vm.max_map_count = 262144\n');
+    write('etc/sysctl.conf', '#vm.swappiness=60\n -vm/max_map_count= 65530 \nnet.ipv4.ip_forward = 1');
+    symlinkSync('../sysctl.conf', join(machine.root, 'etc/sysctl.d/99-sysctl.conf'));
+    expect((await found()).map(({ says }) => says)).toEqual([
+      expect.stringMatching(
+        /^At the next boot of 10\.0\.0\.1, \/etc\/sysctl\.d\/99-sysctl\.conf sets vm\.max_map_count to 65530\. /,
+      ),
+    ]);
+  });
+
+  it('is not told for a file that is read earlier, is masked, or loses to a good value', async () => {
+    write('etc/sysctl.d/10-early.conf', 'vm.swappiness = 60\n');
+    write('usr/lib/sysctl.d/95-vendor.conf', 'vm.overcommit_memory = 0\n');
+    write('etc/sysctl.d/95-vendor.conf', '');
+    write('etc/sysctl.d/96-old.conf', 'vm.max_map_count = 65530\n');
+    write('usr/lib/sysctl.d/97-new.conf', 'vm.max_map_count = 2000000\n');
+    expect(await found()).toEqual([]);
+  });
+
+  it('is told for reserved ports too', async () => {
+    write('etc/sysctl.d/99-ports.conf', 'net.ipv4.ip_local_reserved_ports = 50000\n');
+    const [one] = await found({ client_ports: '1024 65535', reserved_ports: '8000-9999' });
+    expect(one?.says).toContain('99-ports.conf sets net.ipv4.ip_local_reserved_ports to 50000.');
+  });
+});
+
+describe('/etc/hosts', () => {
+  const TEMPLATE = '/etc/cloud/templates/hosts.debian.tmpl';
+  const MANAGED = `# manage_etc_hosts is True. Change\n# ${TEMPLATE}\n127.0.1.1 db-1\n`;
+  const LINES = '10.0.0.2 db-2 two\n10.0.0.1\tstarrocks-10-0-0-1\n10.0.0.9 kafka\n';
+
+  it('that cloud-init writes anew gets the lines of the cluster into its template', async () => {
+    write('etc/hosts', `${MANAGED}${LINES}`);
+    write(TEMPLATE, '127.0.1.1 {{fqdn}}\n');
+    const lines = ['10.0.0.2 db-2 two', '10.0.0.1 starrocks-10-0-0-1'];
+    expect(await found()).toMatchObject([
+      { says: expect.stringContaining('cloud-init'), changes: [{ kind: 'add', path: TEMPLATE, lines }] },
+    ]);
+    write(TEMPLATE, lines.join('\n'));
+    expect(await found()).toEqual([]);
+  });
+
+  it('gets a new line together with its template', async () => {
+    write('etc/hosts', MANAGED);
+    write(TEMPLATE, '');
+    const [one] = await found({ reverse_lookup: 'hangs' });
+    expect(one?.changes).toMatchObject([{ path: '/etc/hosts' }, { path: TEMPLATE }]);
+  });
+
+  it('is told without a change where the template is unknown', async () => {
+    write('etc/hosts', `${MANAGED}${LINES}`);
+    expect(await found()).toMatchObject([{ says: expect.stringContaining('cloud-init'), command: '' }]);
+  });
+
+  it('that nobody writes anew needs nothing', async () => {
+    write('etc/hosts', LINES);
+    write(TEMPLATE, '');
+    expect(await found()).toEqual([]);
+  });
+});
+
+it('swap stays off also where systemd would find it without /etc/fstab', () => {
+  const [swap] = evaluateAllConditions(examined({ swap_kib: '9' })).filter(({ level }) => level !== 'ok');
+  expect(swap?.command).toContain('sudo systemctl mask swap.target');
+});

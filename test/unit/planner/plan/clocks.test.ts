@@ -1,0 +1,57 @@
+import { describe, expect, it } from 'vitest';
+import { buildView, isNodeUp } from '#deploy/planner/world/cluster-view.ts';
+import { cluster, deployed, everything, withMachine, withRows } from './worlds.ts';
+
+const desired = cluster([{}, {}, { fe: null }]);
+
+interface Restart {
+  /** LastStartTime in the row, by the BE's clock. */
+  readonly start: string;
+  /** LastHeartbeat in the row, by the leader's clock. */
+  readonly heard: string;
+  /** When Docker started the container, by the BE's clock. */
+  readonly container: string;
+  /** Seconds by which the clock of the BE's machine is ahead of the leader's. */
+  readonly ahead: number;
+}
+
+/** Whether the BE of 10.0.0.3, started at 12:00:00 before, counts as back after this run restarted it. */
+function back({ start, heard, container, ahead }: Restart): boolean {
+  const started = withMachine(deployed(desired), '10.0.0.3', machine => ({
+    ...machine,
+    clock_skew_ms: ahead * 1000,
+    containers: machine.containers.map(one => ({ ...one, started_at: `2026-12-17T${container}.5Z` })),
+  }));
+  const times = { last_start_time: `2026-12-17 ${start}`, last_heartbeat: `2026-12-17 ${heard}` };
+  const now = withRows(started, rows => ({ ...rows, backends: rows.backends.map(row => ({ ...row, ...times })) }));
+  const memory = {
+    started: { '10.0.0.3/starrocks-be': { start_time: '2026-12-17 12:00:00' } },
+    unhealthy_before: null,
+  };
+  const node = buildView({ desired, world: now, request: everything, memory }).backends.find(
+    one => one.host.address === '10.0.0.3',
+  );
+  return node !== undefined && isNodeUp(node, memory);
+}
+
+describe('a BE that this run restarted', () => {
+  it('is not back while its row shows the old start, however alive it looks', () => {
+    const old = { start: '12:00:00', container: '13:00:00', ahead: 0 };
+    expect(back({ ...old, heard: '12:59:58' })).toBe(false);
+    expect(back({ ...old, heard: '13:00:05' })).toBe(false);
+  });
+
+  it('is back with its new start, though its clock is five minutes ahead of the leader', () => {
+    expect(back({ start: '13:05:01', heard: '13:00:04', container: '13:05:00', ahead: 300 })).toBe(true);
+  });
+
+  it('is back when its clock was set back, so that its row keeps the old start', () => {
+    const setBack = { start: '12:00:00', container: '11:30:00', ahead: 0 };
+    expect(back({ ...setBack, heard: '11:30:15' })).toBe(true);
+    expect(back({ ...setBack, heard: '11:29:58' })).toBe(false);
+  });
+
+  it('is not back by a heartbeat that only its slow clock makes look late', () => {
+    expect(back({ start: '12:00:00', container: '12:55:00', heard: '12:59:58', ahead: -300 })).toBe(false);
+  });
+});

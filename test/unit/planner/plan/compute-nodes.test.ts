@@ -1,0 +1,118 @@
+import { expect, it } from 'vitest';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { newBackendRow } from '#deploy/planner/world/build-world.ts';
+import { buildView, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
+import { whyGateFails } from '#deploy/planner/world/gates.ts';
+import type { World } from '#deploy/planner/world/world.ts';
+import {
+  becomes,
+  cluster,
+  deployed,
+  emptyWorld,
+  everything,
+  type HostSketch,
+  meets,
+  plannedStatements,
+  rowsOf,
+  stopped,
+  story,
+  withBackends,
+  withRows,
+} from './worlds.ts';
+
+/** Three machines with an FE and a BE, and others with nothing but a compute node. */
+const lake = (nodes: readonly string[]): HostSketch[] => [
+  ...Array.from({ length: 3 }, () => ({})),
+  ...nodes.map(text => ({ fe: null, be: 0, cn: text })),
+];
+
+const cnOn = (host: number): string => `starrocks-cn on 10.0.0.${host}`;
+
+const statements = (world: World, desired = cluster(lake(['a']))) => plannedStatements(desired, world);
+
+it('adds a compute node with the BEs, as what it is', () => {
+  const desired = cluster(lake(['a']));
+  const wave = story(desired, emptyWorld(desired)).find(titles => titles.includes(`add ${cnOn(4)}`)) ?? [];
+  expect(wave.filter(title => title.startsWith('add'))).toEqual([
+    ...[1, 2, 3].map(host => `add starrocks-be on 10.0.0.${host}`),
+    `add ${cnOn(4)}`,
+  ]);
+  expect(statements(emptyWorld(desired))).toContainEqual({ kind: 'addComputeNode', host: '10.0.0.4', port: 9052 });
+  expect(rowsOf(deployed(desired)).backends.filter(({ computes }) => computes)).toMatchObject([{ alive: true }]);
+});
+
+it('restarts a third of the compute nodes at a time', () => {
+  const restarts = (nodes: number): string[][] => {
+    const was = deployed(cluster(lake(Array.from({ length: nodes }, () => 'a'))));
+    const desired = cluster(lake(Array.from({ length: nodes }, () => 'b')));
+    return story(desired, meets(desired, was)).slice(1);
+  };
+  expect(restarts(1)).toEqual([[`restart ${cnOn(4)}`]]);
+  expect(restarts(2)).toEqual([[`restart ${cnOn(4)}`], [`restart ${cnOn(5)}`]]);
+  expect(restarts(6)).toEqual([
+    [`restart ${cnOn(4)}`, `restart ${cnOn(5)}`],
+    [`restart ${cnOn(6)}`, `restart ${cnOn(7)}`],
+    [`restart ${cnOn(8)}`, `restart ${cnOn(9)}`],
+  ]);
+});
+
+it('restarts no compute node while too many others are away', () => {
+  const desired = cluster(lake(['a', 'a']));
+  const world = stopped(deployed(desired), '10.0.0.5', 'starrocks-cn');
+  const v = buildView({ desired, world, request: everything, memory: initialRunMemory(world) });
+  const without = (host: number) =>
+    whyGateFails({ kind: 'compute-without', nodes: [`10.0.0.${host}/starrocks-cn`] }, v);
+  expect(without(4)).toContain('2 of 2 compute nodes would be down');
+  expect(without(5)).toBeNull();
+});
+
+it('restarts BEs whether or not compute nodes are up, and BEs first', () => {
+  const was = deployed(cluster(lake(['a', 'a'])));
+  const desired = cluster([{ be_conf: 'x' }, ...lake(['b', 'a']).slice(1)]);
+  const dead = {
+    ...meets(desired, was),
+    hosts: { ...was.hosts, '10.0.0.5': { known: false, reason: 'off' } as const },
+  };
+  const world = withBackends(dead, '10.0.0.5', { alive: false });
+  expect(story(desired, world).slice(1)).toEqual([['restart starrocks-be on 10.0.0.1'], ['later: E_GATE 10.0.0.4']]);
+  expect(story(desired, meets(desired, was)).slice(1)).toEqual([
+    ['restart starrocks-be on 10.0.0.1'],
+    [`restart ${cnOn(4)}`],
+  ]);
+});
+
+it('takes a compute node out at once: there is nothing to drain', () => {
+  const [was, desired] = [cluster(lake(['a', 'a'])), cluster(lake(['a']))];
+  const world = becomes(desired, was);
+  expect(story(desired, world)).toEqual([[`remove ${cnOn(5)}`]]);
+  expect(statements(world, desired)).toEqual([{ kind: 'dropComputeNode', host: '10.0.0.5', port: 9052 }]);
+});
+
+it('counts no compute node for the replicas of a BE that leaves', () => {
+  const was = cluster([...lake(['a', 'a', 'a'])]);
+  const desired = cluster([{}, {}, { be: 0 }, ...lake(['a', 'a', 'a']).slice(3)]);
+  expect(story(desired, becomes(desired, was))).toEqual([['later: E_GATE 10.0.0.3']]);
+});
+
+it('upgrades compute nodes with the BEs, before the FEs', () => {
+  const was = cluster(lake(['a']));
+  const desired = cluster(lake(['a']), { version: '3.4.10' });
+  const upgrades = story(desired, meets(desired, deployed(was)))
+    .flat()
+    .filter(title => title.startsWith('upgrade'));
+  expect(upgrades).toEqual([
+    ...[1, 2, 3].map(host => `upgrade starrocks-be on 10.0.0.${host}`),
+    `upgrade ${cnOn(4)}`,
+    ...[2, 3, 1].map(host => `upgrade starrocks-fe on 10.0.0.${host}`),
+  ]);
+});
+
+it('refuses a compute node that nobody declared, by its name', () => {
+  const strange = newBackendRow('10.0.0.8', 9050, 'cn');
+  const world = withRows(deployed(cluster(lake([]))), rows => ({ ...rows, backends: [...rows.backends, strange] }));
+  const { waves, problems } = makePlan(cluster([{}, {}, { be_conf: 'x' }]), world, everything);
+  expect([waves, problems.map(({ code, message }) => [code, message.includes('10.0.0.8:9050')])]).toEqual([
+    [],
+    [['E_COMPUTE_NODES', true]],
+  ]);
+});

@@ -1,0 +1,64 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { decideNext } from '#deploy/planner/plan/next.ts';
+import { simulateRun } from '#deploy/planner/plan/plan.ts';
+import { afterWait } from '#deploy/planner/world/cluster-model.ts';
+import { buildView, FULL_DEPLOY, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
+import { afterOperations } from '#deploy/planner/world/operation.ts';
+import { unknown, type World } from '#deploy/planner/world/world.ts';
+import { type Recipe, recipe } from '../../../worlds/recipe.ts';
+import { triple } from '../../../worlds/triple.ts';
+import { becomes, cluster, deployed, heardAt, stopped, story, uploaded } from './worlds.ts';
+
+/** Random clusters in random trouble, in which every BE also gets a new conf. */
+const rollout = recipe.map(
+  (one): Recipe => ({ ...one, edits: [...one.edits, { kind: 'conf', of: 'be', at: 0, everywhere: true }] }),
+);
+
+describe('a rollout over BEs', () => {
+  it('ends, however many BEs a machine has', () => {
+    const twelve = (be_conf: string) => cluster(Array.from({ length: 3 }, () => ({ be: 12, be_conf })));
+    const now = twelve('x');
+    const lines = story(now, uploaded(now, deployed(twelve(''))));
+    expect(lines.filter(([line]) => line?.startsWith('restart starrocks-be'))).toHaveLength(36);
+  });
+
+  it('has the waves that all rules together choose', () => {
+    const property = fc.property(rollout, one => {
+      const { desired, truth } = triple(one);
+      const memory = initialRunMemory(truth.world);
+      let at = truth.world;
+      for (const { title, steps, meets } of simulateRun(desired, truth.world, FULL_DEPLOY).waves) {
+        let decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, memory }));
+        while (decision.kind === 'wait') {
+          at = afterWait(desired, at);
+          decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, memory }));
+        }
+        expect(decision).toMatchObject({ title, steps });
+        expect(meets).toEqual(at);
+        const operations = steps.flatMap(step => step.operations);
+        at = afterOperations(operations, desired, at, memory);
+      }
+    });
+    fc.assert(property, { numRuns: 300 });
+  });
+
+  const [slow, dead] = ['10.0.0.5', '10.0.0.6'];
+  it.each<[string, (world: World) => World]>([
+    ['answers', world => ({ ...world, answers: { ...world.answers, [`${slow}/starrocks-be`]: unknown('timed out') } })],
+    [
+      'is heard of',
+      world => heardAt(world, '2026-12-23 10:00:30', { [`${slow}/starrocks-be`]: '2026-12-23 10:00:00' }),
+    ],
+  ])('drains a dead BE that leaves as soon as the last BE that must take its tablets %s', (_, slowed) => {
+    const five = (be_conf: string) => Array.from({ length: 5 }, () => ({ be_conf }));
+    const policy = { default_replication_num: 5 };
+    const now = cluster(five('x'), policy);
+    const before = becomes(now, cluster([...five(''), { fe: null }], policy));
+    const world = uploaded(now, slowed(stopped(before, dead, 'starrocks-be')));
+    expect(story(now, world).slice(0, 2)).toEqual([
+      [`restart starrocks-be on ${slow}`],
+      [`drain starrocks-be on ${dead}`],
+    ]);
+  });
+});

@@ -1,0 +1,333 @@
+import type { BeService, ClusterJson, CompiledHost, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
+import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
+import { removedServicesByHost } from '#deploy/planner/review/assumed-world.ts';
+import { freshMachine, freshWorld } from '#deploy/planner/world/build-world.ts';
+import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
+import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
+import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
+import {
+  type BackendRow,
+  type ClusterRows,
+  type Container,
+  type FrontendRow,
+  known,
+  type ObservedMachine,
+  type World,
+} from '#deploy/planner/world/world.ts';
+
+export const everything = FULL_DEPLOY;
+
+const ports = { http_port: 8030, rpc_port: 9020, query_port: 9030, edit_log_port: 9010 };
+
+export interface HostSketch {
+  fe?: 'follower' | 'observer' | null;
+  be?: number;
+  location?: string;
+  maintenance?: boolean;
+  /** Part of the digest of every service: another text, another definition. */
+  fe_conf?: string;
+  be_conf?: string;
+  app?: string;
+  /** Part of the files of every service, but of no digest: it waits for the next restart. */
+  program?: string;
+  /** Storage folders of each BE; 1 where nothing is said. */
+  disks?: number;
+  /** The disk with the data of its BEs, or the metadata of its FE, where that is not in deploy_dir. */
+  data?: string;
+  meta?: string;
+  /** It has a compute node, which has this text in its definition. */
+  cn?: string;
+  /** It watches the cluster with Prometheus, Alertmanager and Grafana, which have this text in their definitions. */
+  tools?: string;
+  /** Clients connect to HAProxy there, which has this text in its definition. */
+  proxy?: string;
+  /** keepalived there, which has this text in its definition, may give it the address `MOVING`. */
+  keepalived?: string;
+}
+
+const folder = (use: 'meta' | 'storage', container: string, host: string) => ({ use, container, host });
+
+/** Part of every digest, as it is of the compiled ones. */
+const released = (version: string): string => (version === FIRST ? '' : `-${version}`);
+const FIRST = '3.3.18';
+
+function fe(sketch: HostSketch, version: string): FeService | null {
+  if (sketch.fe === null) return null;
+  return {
+    kind: 'fe',
+    name: 'starrocks-fe',
+    role: sketch.fe ?? 'follower',
+    image: `starrocks/fe-ubuntu:${version}`,
+    digest: `fe-${sketch.fe_conf ?? ''}${sketch.meta ?? ''}${released(version)}`,
+    folders: [folder('meta', '/opt/starrocks/fe/meta', `${sketch.meta ?? '/opt/starrocks-ha/data/fe'}/meta`)],
+    ports,
+    heap_mib: 1024,
+  };
+}
+
+const more = (disks = 1): string => (disks === 1 ? '' : `-${disks} disks`);
+
+const be = (sketch: HostSketch, index: number, version: string): BeService => ({
+  kind: 'be',
+  name: index === 0 ? 'starrocks-be' : `starrocks-be-${index}`,
+  index,
+  image: `starrocks/be-ubuntu:${version}`,
+  digest: `be-${index}-${sketch.be_conf ?? ''}${more(sketch.disks)}${sketch.data ?? ''}${released(version)}`,
+  folders: Array.from({ length: sketch.disks ?? 1 }, (_, disk) => {
+    const which = disk === 0 ? '' : `-${disk}`;
+    const root = sketch.data ?? '/opt/starrocks-ha/data';
+    return folder('storage', `/opt/starrocks/be/storage${which}`, `${root}/be-${index}/storage${which}`);
+  }),
+  ports: {
+    be_port: 9060 + index,
+    be_http_port: 8040 + index,
+    heartbeat_service_port: 9050 + index,
+    brpc_port: 8060 + index,
+    starlet_port: 9070 + index,
+  },
+  mem_limit: '2G',
+});
+
+/** It has the ports of a third BE. */
+const cn = (sketch: HostSketch, version: string): BeService => ({
+  ...be({ ...sketch, disks: 1 }, 2, version),
+  name: 'starrocks-cn',
+  index: 'cn',
+  digest: `cn-${sketch.cn}${released(version)}`,
+});
+
+const tool = (kind: ToolService['kind'], port: number, text: string): ToolService => ({
+  kind,
+  name: `starrocks-${kind}`,
+  port,
+  image: `${kind}:13.3.3`,
+  digest: `${kind}-${text}`,
+  data: `/opt/starrocks-ha/data/${kind}`,
+});
+
+export const MOVING = '10.0.0.100';
+
+const tools = ({ tools: text, proxy, keepalived }: HostSketch): ToolService[] => [
+  ...(text === undefined
+    ? []
+    : [tool('prometheus', 9090, text), tool('alertmanager', 9093, text), tool('grafana', 3000, text)]),
+  ...(proxy === undefined ? [] : [{ ...tool('haproxy', 3306, proxy), http_port: 8080 }]),
+  ...(keepalived === undefined ? [] : [{ ...tool('keepalived', 3306, keepalived), moving_address: MOVING }]),
+];
+
+/** Hosts 10.0.0.1, 10.0.0.2, … in the order of the sketches. */
+export function cluster(sketches: readonly HostSketch[], policy: Partial<ClusterJson> = {}): ClusterJson {
+  const version = policy.version ?? FIRST;
+  const hosts = sketches.map((sketch, index): CompiledHost => {
+    const frontend = fe(sketch, version);
+    const storing = Array.from({ length: sketch.be ?? 1 }, (_, instance) => be(sketch, instance, version));
+    const backends = [...storing, ...(sketch.cn === undefined ? [] : [cn(sketch, version)])];
+    const watching = tools(sketch);
+    const services = [...(frontend === null ? [] : [frontend]), ...backends, ...watching];
+    return {
+      address: `10.0.0.${index + 1}`,
+      ssh: { host: `10.0.0.${index + 1}`, port: 22, user: 'root', sudo: false, host_key: null, bastion: null },
+      maintenance: sketch.maintenance ?? false,
+      deploy_dir: '/opt/starrocks-ha',
+      location: sketch.location ?? null,
+      memory: null,
+      digest: `${JSON.stringify(sketch)}${released(version)}`,
+      files: [
+        { path: 'app.env', sha256: `app-${sketch.app ?? ''}`, mode: '0644', service: null },
+        ...services.map(service => ({
+          path: `${service.name}.env`,
+          sha256: `${service.digest}${sketch.program ?? ''}`,
+          mode: '0644' as const,
+          service: service.name,
+        })),
+      ],
+      fe: frontend,
+      be: backends,
+      ...(watching.length > 0 && { tools: watching }),
+    };
+  });
+  return {
+    format: 1,
+    cluster: 'analytics',
+    version,
+    master_host: '10.0.0.1',
+    fe_ports: ports,
+    default_replication_num: 3,
+    password_env: null,
+    allow_outage: false,
+    timeouts: {
+      ssh: 20,
+      query: 20,
+      pull: 1800,
+      fe_ready: 300,
+      be_ready: 300,
+      image: 1800,
+      jobs: 300,
+      drain: 300,
+      lock: 600,
+    },
+    hosts,
+    ...policy,
+  };
+}
+
+export const emptyMachine = (): ObservedMachine => freshMachine(64 * 2 ** 30);
+
+/** Fresh machines that all answer. */
+export const emptyWorld = (desired: ClusterJson): World => freshWorld(desired, 64 * 2 ** 30);
+
+/** Where a deploy of `desired` onto fresh machines ends. */
+export function deployed(desired: ClusterJson): World {
+  const { problems, end } = simulateRun(desired, emptyWorld(desired), everything);
+  if (problems.length > 0) throw new Error(JSON.stringify(problems));
+  return end;
+}
+
+/** The same world as a run sees it that reads the blacklists of the FEs. */
+export const withBlacklists = (desired: ClusterJson, world: World): World =>
+  afterHeartbeats(desired, { ...world, blacklists: {} });
+
+/** The same for a cluster that was declared as `was`: what `desired` no longer names leaves. */
+export const becomes = (desired: ClusterJson, was: ClusterJson, before = deployed(was)): World => {
+  const world = meets(desired, before);
+  return { ...world, hosts: { ...before.hosts, ...world.hosts }, leaving: removedServicesByHost(was, desired) };
+};
+
+/** The world of `desired` met by the machines of a cluster that ran before, with new machines fresh. */
+export function meets(desired: ClusterJson, before: World): World {
+  const hosts = desired.hosts.map(host => [host.address, before.hosts[host.address] ?? known(emptyMachine())]);
+  return { ...before, hosts: Object.fromEntries(hosts) };
+}
+
+export function rowsOf({ cluster }: World): ClusterRows {
+  if (!cluster.known) throw new Error(cluster.reason);
+  return cluster.value;
+}
+
+export const withRows = (world: World, change: (rows: ClusterRows) => ClusterRows): World => ({
+  ...world,
+  cluster: known(change(rowsOf(world))),
+});
+
+/** The BEs of one machine, their rows changed. */
+export const withBackends = (world: World, host: string, change: Partial<BackendRow>): World =>
+  withRows(world, rows => ({
+    ...rows,
+    backends: rows.backends.map(row => (row.host === host ? { ...row, ...change } : row)),
+  }));
+
+/** The FEs of the chosen machines, their rows changed. */
+export const withFrontends = (world: World, isChosen: (host: string) => boolean, change: Partial<FrontendRow>): World =>
+  withRows(world, rows => ({
+    ...rows,
+    frontends: rows.frontends.map(row => (isChosen(row.host) ? { ...row, ...change } : row)),
+  }));
+
+/** Somebody dropped the FE of this machine by hand. */
+export const withoutFrontend = (world: World, host: string): World =>
+  withRows(world, rows => ({ ...rows, frontends: rows.frontends.filter(row => row.host !== host) }));
+
+export const withoutBackends = (world: World, host: string): World =>
+  withRows(world, rows => ({ ...rows, backends: rows.backends.filter(row => row.host !== host) }));
+
+export const withUnhealthy = (world: World, unhealthy_tablets: number): World =>
+  withRows(world, rows => ({ ...rows, unhealthy_tablets }));
+
+export function machineOf(world: World, address: string): ObservedMachine {
+  const answer = world.hosts[address];
+  if (answer?.known !== true) throw new Error(`${address} is not known`);
+  return answer.value;
+}
+
+export const withMachine = (
+  world: World,
+  address: string,
+  change: (machine: ObservedMachine) => ObservedMachine,
+): World => ({
+  ...world,
+  hosts: { ...world.hosts, [address]: known(change(machineOf(world, address))) },
+});
+
+export const withContainer = (world: World, address: string, service: string, change: Partial<Container>): World =>
+  withMachine(world, address, machine => ({
+    ...machine,
+    containers: machine.containers.map(one => (one.service === service ? { ...one, ...change } : one)),
+  }));
+
+/** The node with this `address/service` does not answer. */
+export const silent = (world: World, key: string): World => ({
+  ...world,
+  answers: { ...world.answers, [key]: known(false) },
+});
+
+/** A container that is there and does not run, and its node's silence. */
+export function stopped(world: World, address: string, service: string): World {
+  const still = silent(withContainer(world, address, service, { state: 'exited' }), `${address}/${service}`);
+  if (!still.cluster.known) return still;
+  const rows = still.cluster.value;
+  const fe = service === 'starrocks-fe';
+  return {
+    ...still,
+    cluster: known({
+      ...rows,
+      leader: fe && rows.leader === address ? null : rows.leader,
+      frontends: rows.frontends.map(row => (fe && row.host === address ? { ...row, alive: false } : row)),
+      backends: rows.backends.map(row => (!fe && row.host === address ? { ...row, alive: false } : row)),
+    }),
+  };
+}
+
+/** The leader heard of every node at that time of its clock, but of some, by `address/service`, at another. */
+export function heardAt(world: World, time: string, late: Readonly<Record<string, string>> = {}): World {
+  if (!world.cluster.known) return world;
+  const rows = world.cluster.value;
+  const heard = <Row extends { host: string; last_heartbeat: string | null }>(row: Row, service: string): Row => ({
+    ...row,
+    last_heartbeat: late[`${row.host}/${service}`] ?? time,
+  });
+  const frontends = rows.frontends.map(row => heard(row, 'starrocks-fe'));
+  const backends = rows.backends.map(row => heard(row, 'starrocks-be'));
+  return { ...world, cluster: known({ ...rows, frontends, backends }) };
+}
+
+/** Somebody dropped an FE and added it again: its row has a new name, and its metadata has the old one. */
+export const addedAgain = (world: World, host: string): World =>
+  withRows(silent(world, `${host}/starrocks-fe`), rows => ({
+    ...rows,
+    frontends: rows.frontends.map(row =>
+      row.host === host ? { ...row, name: `${row.name}_2`, alive: false, join: false, last_heartbeat: null } : row,
+    ),
+  }));
+
+/** Every machine has the new files, and none has moved them into place. */
+export const uploaded = (desired: ClusterJson, world: World): World =>
+  desired.hosts.reduce(
+    (at, { address, digest }) => withMachine(at, address, machine => ({ ...machine, staged: [digest] })),
+    world,
+  );
+
+/** A plan as a person reads it: waves in order, each a list of titles, and then what is refused or left for later. */
+export function story(desired: ClusterJson, world: World, request = everything): string[][] {
+  const { waves, problems, waiting } = simulateRun(desired, world, request);
+  return [
+    ...waves.map(wave => wave.steps.map(step => stepTitle(step))),
+    ...(problems.length > 0 ? [problems.map(problem => problem.code)] : []),
+    ...(waiting.length > 0 ? [waiting.map(({ code, host }) => `later: ${code} ${host}`)] : []),
+  ];
+}
+
+/** The first wave of a story, on the machines with these numbers. */
+export const prepared = (...hosts: number[]) => hosts.map(host => `prepare 10.0.0.${host}`);
+
+export const plannedSteps = (desired: ClusterJson, world: World, request = everything): Step[] =>
+  makePlan(desired, world, request).waves.flatMap(wave => wave.steps);
+
+export const plannedStatements = (desired: ClusterJson, world: World, request = everything): SqlStatement[] =>
+  plannedSteps(desired, world, request).flatMap(({ operations }) =>
+    operations.flatMap(one => (one.kind === 'sql' ? [one.statement] : [])),
+  );
+
+/** The same world, in which this machine has the address of clients. */
+export const holding = (world: World, address: string): World =>
+  withMachine(world, address, machine => ({ ...machine, keepalived: { address: MOVING, ready: true, holds: true } }));

@@ -1,0 +1,195 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type Exploration, type ExplorationBounds, exploreStates } from '#deploy/planner/prove/prove.ts';
+import type { BackendRow, World } from '#deploy/planner/world/world.ts';
+import {
+  addedAgain,
+  becomes,
+  cluster,
+  deployed,
+  emptyWorld,
+  everything,
+  type HostSketch,
+  heardAt,
+  meets,
+  stopped,
+  uploaded,
+  withBackends,
+  withBlacklists,
+  withMachine,
+  withoutFrontend,
+  withRows,
+} from '../plan/worlds.ts';
+
+const three: HostSketch[] = [{}, {}, {}];
+const be: HostSketch = { fe: null };
+const plain = cluster(three);
+const changed = cluster(three.map(() => ({ fe_conf: 'x', be_conf: 'x' })));
+const newer = cluster(three, { version: '3.4.10' });
+const large = (): [ClusterJson, World] => {
+  const sketches: HostSketch[] = [{ be: 0 }, { be: 0 }, {}, {}, {}, { fe: 'observer', be: 0 }];
+  const to = cluster(sketches, { version: '3.4.10' });
+  return [to, meets(to, deployed(cluster(sketches)))];
+};
+
+const locked = cluster(
+  [...three, {}, {}].map(() => ({ be: 0 })),
+  { password_env: 'STARROCKS_PASSWORD' },
+);
+
+const grown = cluster([...three, {}]);
+const leaves = (was: ClusterJson, now: ClusterJson, row: Partial<BackendRow> = {}): [ClusterJson, World] => [
+  now,
+  withBackends(becomes(now, was), '10.0.0.4', row),
+];
+
+const off = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].reduce(
+  (world, host) => stopped(stopped(world, host, 'starrocks-fe'), host, 'starrocks-be'),
+  deployed(plain),
+);
+
+const withoutStorage = (world: World, host: string): World =>
+  withMachine(world, host, machine => ({
+    ...machine,
+    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: 'new' } },
+  }));
+
+/** FEs without BEs and BEs without FEs, each with this conf. */
+const fiveAndSix = (conf: string) =>
+  cluster([
+    ...Array.from({ length: 5 }, (): HostSketch => ({ be: 0, fe_conf: conf })),
+    ...Array.from({ length: 6 }, (): HostSketch => ({ fe: null, be_conf: conf })),
+  ]);
+
+/** Each tablet has two replicas, so no BE can be spared. */
+const pair = (conf: string) =>
+  cluster(
+    three.map(() => ({ fe_conf: conf, be_conf: conf })),
+    { default_replication_num: 2 },
+  );
+
+const racks = (conf: string) =>
+  cluster(
+    [0, 1, 2, 3, 4].map(at => ({ be_conf: conf, location: `rack:${at < 3 ? 1 : 2}`, ...(at > 2 ? { fe: null } : {}) })),
+    { default_replication_num: 5 },
+  );
+
+const lake = (cn: string) =>
+  cluster(
+    three.map(() => ({ be: 0, cn })),
+    { default_replication_num: 1, shared_data: { location: 's3://lake', properties: {}, secrets: {} } },
+  );
+
+/** What is met, and how many states two faults lead to at least: fewer mean that something is not looked at any more. */
+const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson, World])[] = [
+  ['founds a cluster of three', 1000, plain, emptyWorld(plain)],
+  ['founds a cluster of five whose root has a password', 1500, locked, emptyWorld(locked)],
+  ['founds a cluster on object storage', 1000, lake(''), emptyWorld(lake(''))],
+  [
+    'changes the volume and the compute nodes',
+    1000,
+    lake('x'),
+    withRows(meets(lake('x'), deployed(lake(''))), rows => ({ ...rows, volume: null })),
+  ],
+  ['has nothing to do', 350, plain, deployed(plain)],
+  ['changes FEs and BEs', 4000, changed, meets(changed, deployed(plain))],
+  ['changes FEs and BEs that leave first', 4000, changed, meets(changed, withBlacklists(plain, deployed(plain)))],
+  ['changes five FEs and six BEs', 20_000, fiveAndSix('x'), meets(fiveAndSix('x'), deployed(fiveAndSix('')))],
+  [
+    'leaves a restart with an outage for later',
+    2500,
+    pair('x'),
+    stopped(meets(pair('x'), deployed(pair(''))), '10.0.0.3', 'starrocks-be'),
+  ],
+  ['changes BEs in two racks', 5000, racks('x'), meets(racks('x'), deployed(racks('')))],
+  [
+    'changes FEs and BEs while the leader does not hear of a machine',
+    3500,
+    changed,
+    heardAt(uploaded(changed, meets(changed, deployed(plain))), '2026-11-23 12:00:15', {
+      '10.0.0.3/starrocks-fe': '2026-11-23 12:00:02',
+      '10.0.0.3/starrocks-be': '2026-11-23 12:00:02',
+    }),
+  ],
+  ['grows by a machine', 3500, grown, meets(grown, deployed(plain))],
+  ['starts a cluster that stands still', 1000, plain, off],
+  ['takes a BE out', 1000, ...leaves(cluster([...three, be]), plain, { tablet_num: 12 })],
+  [
+    'takes a BE out that drains already',
+    1000,
+    ...leaves(cluster([...three, be]), plain, { tablet_num: 12, system_decommissioned: true }),
+  ],
+  ['takes two BEs out', 2000, ...leaves(cluster([...three, be, be]), plain, { tablet_num: 12 })],
+  [
+    'is given a BE back that drains',
+    700,
+    cluster([...three, be]),
+    withBackends(deployed(cluster([...three, be])), '10.0.0.4', { system_decommissioned: true }),
+  ],
+  [
+    'gives a BE whose storage is gone a new row',
+    1000,
+    cluster([...three, be]),
+    withoutStorage(stopped(deployed(cluster([...three, be])), '10.0.0.4', 'starrocks-be'), '10.0.0.4'),
+  ],
+  ['takes an FE out', 2500, ...leaves(cluster([...three, { be: 0 }]), plain)],
+  ['takes two FEs out of five', 5000, ...leaves(cluster([...three, { be: 0 }, { be: 0 }]), plain)],
+  [
+    'makes an observer a follower',
+    3000,
+    ...leaves(cluster([...three, { fe: 'observer', be: 0 }]), cluster([...three, { be: 0 }])),
+  ],
+  [
+    'makes a follower an observer',
+    2000,
+    ...leaves(cluster([...three, { be: 0 }]), cluster([...three, { fe: 'observer', be: 0 }])),
+  ],
+  ['replaces a machine by another', 5000, ...leaves(cluster([...three, be]), cluster([{}, {}, be, {}]))],
+  ['upgrades', 13_000, newer, meets(newer, deployed(plain))],
+  ['downgrades', 17_000, plain, meets(plain, deployed(newer))],
+  ['finds an FE that somebody dropped', 1000, plain, withoutFrontend(deployed(plain), '10.0.0.1')],
+  ['finds an FE that somebody dropped and added again', 1000, plain, addedAgain(deployed(plain), '10.0.0.3')],
+];
+
+const TWO_FAULTS: ExplorationBounds = { faults: 2, limit: 200_000 };
+
+/** Each search is asked twice: for what goes wrong, and for how far it has looked. */
+const searched = new Map<string, Exploration>();
+function search(what: string, desired: ClusterJson, world: World): Exploration {
+  const found = searched.get(what) ?? exploreStates(desired, world, everything, TWO_FAULTS);
+  searched.set(what, found);
+  return found;
+}
+
+// A search computes for a minute where the machine is slow and busy.
+describe('the planner does nothing wrong, whatever goes wrong in between, when it', { timeout: 300_000 }, () => {
+  it.each(SITUATIONS)('%s', (what, _states, desired, world) => {
+    const { story } = search(what, desired, world);
+    expect(story, story?.join('\n')).toBeNull();
+  });
+});
+
+describe('nothing is left out of the search when it', () => {
+  it.each(SITUATIONS)('%s: at least %i states', (what, least, desired, world) => {
+    const { states, exhaustive } = search(what, desired, world);
+    expect(exhaustive).toBe(true);
+    expect(states).toBeGreaterThanOrEqual(least);
+  });
+
+  it('upgrades five FEs and an observer, with one fault', () => {
+    const [desired, world] = large();
+    const { states, ...found } = exploreStates(desired, world, everything, { faults: 1, limit: 200_000 });
+    expect(found).toEqual({ exhaustive: true, story: null });
+    expect(states).toBeGreaterThanOrEqual(1500);
+  });
+});
+
+it.each([
+  ['three machines', cluster([{}, {}, {}])],
+  ['machines with an FE or a BE', cluster([{ be: 0 }, { be: 0 }, { be: 0 }, ...[1, 2, 3].map(() => ({ fe: null }))])],
+])('finds nothing wrong with a reboot of %s, whatever goes wrong in between', (_what, desired) => {
+  const request = { hosts: null, service: null, intent: 'reboot' } as const;
+  const { story, exhaustive } = exploreStates(desired, deployed(desired), request, { faults: 2, limit: 100_000 });
+  expect(story, story?.join('\n')).toBeNull();
+  expect(exhaustive).toBe(true);
+});

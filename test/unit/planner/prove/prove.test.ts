@@ -1,0 +1,157 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { exploreStates, provePlan } from '#deploy/planner/prove/prove.ts';
+import { newBackendRow, newFrontendRow } from '#deploy/planner/world/build-world.ts';
+import { SQL_ENTRIES_BY_ACTION } from '#deploy/planner/world/by-sql/table.ts';
+import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import type { Step } from '#deploy/planner/world/step.ts';
+import { IPV4_MAPPED_PREFIX, unknown, type World } from '#deploy/planner/world/world.ts';
+import {
+  cluster,
+  deployed,
+  emptyWorld,
+  everything,
+  meets,
+  plannedSteps,
+  stopped,
+  withBackends,
+  withMachine,
+  withRows,
+} from '../plan/worlds.ts';
+
+const three = cluster([{}, {}, {}]);
+const changed = cluster([{}, {}, {}].map(() => ({ fe_conf: 'x', be_conf: 'x' })));
+const world = meets(changed, deployed(three));
+const large = (conf: string) =>
+  cluster([{}, {}, {}, ...Array.from({ length: 20 }, () => ({ fe: null, be_conf: conf }))]);
+const met = meets(large('x'), deployed(large('')));
+
+describe('a plan', () => {
+  it('is proved with a fault at each of its moments before anybody runs it', () => {
+    expect(provePlan(changed, world, everything, makePlan(changed, world, everything))).toEqual({
+      extent: 'no single failure can cost data',
+      problem: null,
+    });
+  });
+
+  it('of a large cluster is proved wave by wave', () => {
+    const found = provePlan(large('x'), met, everything, makePlan(large('x'), met, everything));
+    expect(found).toEqual({
+      extent: 'no step can cost data; 26 nodes are too many to try each failure between the steps',
+      problem: null,
+    });
+  });
+
+  it('that goes wrong is refused with its story: two BEs at once where one may be away', () => {
+    const [upload, first, second] = makePlan(large('x'), met, everything).waves;
+    if (upload === undefined || first === undefined || second === undefined) throw new Error('too short');
+    const together = { ...first, steps: [...first.steps, ...second.steps] };
+    expect(provePlan(large('x'), met, everything, { waves: [upload, together] }).problem).toMatchSnapshot({
+      code: 'E_PLAN_UNSAFE',
+      host: null,
+      step: 'prove',
+    });
+  });
+
+  it('that stops the cluster is not, for that is what was asked for', () => {
+    expect(provePlan(three, deployed(three), { ...everything, intent: 'stop' }, { waves: [] }).extent).toBeNull();
+  });
+
+  it('that takes two followers at once would be named', () => {
+    const steps = plannedSteps(changed, world);
+    const frontends = steps.filter(step => step.action === 'restart' && step.service === 'starrocks-fe');
+    expect(invariantViolations(changed, { world, away: {} }, frontends)).toEqual([
+      'the majority of followers is lost: 0 of 3 would be up, and 2 are needed',
+    ]);
+  });
+
+  it('that lets two followers join at once would be named if there is data, also where they register themselves', () => {
+    const first = makePlan(three, emptyWorld(three), everything).waves.find(({ title }) => title.startsWith('join'));
+    if (first === undefined) throw new Error('no FE joins');
+    const [join] = first.steps;
+    const steps = ['10.0.0.2', '10.0.0.3'].map(host => ({
+      ...(join as Step),
+      operations: [{ kind: 'activate', host, service: 'starrocks-fe', expects: null, digest: '' } as const],
+    }));
+    const found = (tablets: number, some: readonly Step[]) =>
+      invariantViolations(three, { world: withRows(first.meets, rows => ({ ...rows, tablets })), away: {} }, some);
+    expect([found(0, steps), found(1, steps.slice(1)), found(1, steps)]).toEqual([
+      [],
+      [],
+      ['2 followers join at the same time'],
+    ]);
+  });
+
+  it('that founds again where the only FE was a member and lost its metadata would be named', () => {
+    const alone = cluster([{}]);
+    const lost = withMachine(stopped(deployed(alone), '10.0.0.1', 'starrocks-fe'), '10.0.0.1', machine => ({
+      ...machine,
+      fe: { ...machine.fe, meta: 'empty', cluster_id: null },
+    }));
+    const steps = plannedSteps(alone, emptyWorld(alone));
+    const met = { world: { ...lost, cluster: unknown('no FE answers') }, away: {} };
+    expect(
+      invariantViolations(
+        alone,
+        met,
+        steps.filter(step => step.action === 'found'),
+      ),
+    ).toEqual(['found the cluster on 10.0.0.1: an FE with empty metadata and nobody to join founds a second cluster']);
+  });
+});
+
+describe('the proof follows a plan to its last wave', () => {
+  const lake = (cn: string) =>
+    cluster(
+      [1, 2, 3].map(() => ({ be: 0, cn })),
+      { default_replication_num: 1, shared_data: { location: 's3://lake', properties: {}, secrets: {} } },
+    );
+  const otherVolume = withRows(meets(lake('b'), deployed(lake('a'))), rows => ({
+    ...rows,
+    volume: { name: 'volume', location: 's3://lake', is_default: true, current: false },
+  }));
+  const labelled = cluster([1, 2, 3].map(rack => ({ be_conf: 'x', location: `rack:${rack}` })));
+  const dead = ['10.0.0.8', '10.0.0.9'];
+  const withStrangers = withRows(deployed(three), rows => ({
+    ...rows,
+    frontends: [...rows.frontends, ...dead.map(host => newFrontendRow(host, 9010, 'OBSERVER', 'new'))],
+    backends: [...rows.backends, ...dead.map(host => newBackendRow(host, 9050))],
+  }));
+
+  it.each<[string, ClusterJson, World, RunRequest]>([
+    ['that founds a cluster on object storage', lake('a'), emptyWorld(lake('a')), everything],
+    ['behind a step that sets only the volume', lake('b'), otherVolume, everything],
+    ['behind a step that sets only labels', labelled, meets(labelled, deployed(three)), everything],
+    [
+      'behind a step that only finishes a change of address',
+      changed,
+      withBackends(world, '10.0.0.2', { registered: `${IPV4_MAPPED_PREFIX}10.0.0.2` }),
+      everything,
+    ],
+    ['that drops rows of machines which nobody declares', three, withStrangers, { ...everything, intent: 'drop' }],
+  ])('%s', (_, desired, met, request) => {
+    const { waves } = makePlan(desired, met, request);
+    expect(waves.length).toBeGreaterThan(2);
+    expect(exploreStates(desired, met, request, { faults: 0, limit: 100, safetyOnly: true })).toEqual({
+      states: waves.length + 1,
+      exhaustive: true,
+      story: null,
+    });
+  });
+
+  it('or refuses it, if it sees no effect of a step', () => {
+    const blind = vi.spyOn(SQL_ENTRIES_BY_ACTION.volume, 'after').mockImplementation(same => same);
+    onTestFinished(() => blind.mockRestore());
+    expect(provePlan(lake('b'), otherVolume, everything, { waves: [] }).problem).toMatchObject({
+      code: 'E_PLAN_UNSAFE',
+      hint: expect.stringContaining('a bug in this tool'),
+      detail: [
+        '1. prepare 10.0.0.1, prepare 10.0.0.2, prepare 10.0.0.3',
+        '2. the run would set the storage volume',
+        '3. the proof sees no effect of a step, so it cannot judge the steps after it',
+      ],
+    });
+  });
+});

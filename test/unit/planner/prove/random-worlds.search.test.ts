@@ -1,0 +1,62 @@
+import { describe, expect, it } from 'vitest';
+import { SEED } from '../../../seed.ts';
+import { checkWorlds } from '../../../worlds/check-worlds.ts';
+import { judged } from '../../../worlds/judged.ts';
+
+/** Of a million worlds, each situation is met a thousand times. Of so few, chance leaves some with one or two. */
+const RUNS = 5000;
+
+describe('the planner, in worlds that nobody thought of', () => {
+  it('does nothing unsafe, ends, leaves others alone and refuses nothing that has a safe way', () => {
+    const { runs, counts, failure } = checkWorlds(20261125, RUNS);
+    expect(failure, failure?.what).toBeNull();
+    expect(runs).toBe(RUNS);
+    expect(Object.entries(counts).filter(([, count]) => count === 0)).toEqual([]);
+  });
+
+  it('does the same in the worlds of the seed of this run, which need not meet every situation', () => {
+    const { failure } = checkWorlds(SEED, RUNS / 2);
+    expect(failure, failure?.what).toBeNull();
+  });
+
+  it('expects no row at the old address of a BE that moves and then begins anew', () => {
+    const { complaint } = judged({
+      hosts: [1, 1, 1, 1].map(be => ({ fe: 'follower', be, rack: 0 })),
+      replication: 3,
+      allow_outage: false,
+      password: false,
+      release: 0,
+      fresh: false,
+      killed: null,
+      live: false,
+      edits: [{ kind: 'address-changed', at: 3 }],
+      before: [{ kind: 'storage-replaced', at: 3 }],
+      after: [],
+      monitoring: null,
+      shared_data: false,
+    });
+    expect(complaint).toBeNull();
+  });
+
+  it('may refuse another role while an FE that leaves runs on a machine that nobody reaches', () => {
+    const { complaint, searched } = judged({
+      hosts: (['follower', 'follower', 'follower', null, 'follower'] as const).map(fe => ({ fe, be: 1, rack: 0 })),
+      replication: 3,
+      allow_outage: false,
+      password: false,
+      release: 0,
+      fresh: false,
+      killed: null,
+      live: false,
+      edits: [
+        { kind: 'role-changed', at: 0 },
+        { kind: 'host-removed', at: 3 },
+      ],
+      before: [{ kind: 'unreachable', at: 4 }],
+      after: [],
+      monitoring: null,
+      shared_data: false,
+    });
+    expect([complaint, searched]).toEqual([null, true]);
+  });
+});

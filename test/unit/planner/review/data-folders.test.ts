@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest';
+import { describeDataFolders } from '#deploy/planner/review/headline.ts';
+import { cluster, emptyMachine } from '../plan/worlds.ts';
+
+const on = (mount: string | undefined, gb: number) => (_: string) => ({
+  ...emptyMachine(),
+  disks: ['/opt/starrocks-ha/data/be-0/storage', '/data1/be-0/storage'].map(path => ({
+    path,
+    free: gb * 1e9,
+    total: 2 ** 42,
+    access: 'writable' as const,
+    ...(mount !== undefined && { mount }),
+  })),
+});
+const later = 'Another disk later means a copy of all data.';
+
+it.each([
+  ['the root disk', [{}, {}], on('/', 30), '/opt/starrocks-ha/data, on the root disk (30 GB free, or more)'],
+  [
+    'a disk for data',
+    [{ data: '/data1' }],
+    on('/data1', 900),
+    '/data1/be-0/storage, on the disk of /data1 (900 GB free, or more)',
+  ],
+  ['a machine that tells no disk', [{}], on(undefined, 30), '/opt/starrocks-ha/data (30 GB free, or more)'],
+  ['a machine that nobody saw', [{}], () => undefined, '/opt/starrocks-ha/data'],
+])('says where the data goes on %s', (_, sketches, machineAt, says) => {
+  expect(describeDataFolders(cluster(sketches).hosts, machineAt)).toEqual([`Data goes to ${says}. ${later}`]);
+});

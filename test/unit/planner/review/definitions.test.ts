@@ -1,0 +1,52 @@
+import { describe, expect, it } from 'vitest';
+import { reviewChange } from '#deploy/planner/review/review.ts';
+import { describeDefinitionChanges } from '#deploy/planner/world/describe-changes.ts';
+import { side, sides, three, yaml } from './sides.ts';
+
+const headline = (before: string, after: string): string =>
+  reviewChange(sides(yaml(three, `defaults: { ${before} }\n`), yaml(three, `defaults: { ${after} }\n`))).headline;
+
+it.each([
+  ['fe_env: { FLAG: "true" }', 'fe_env: { FLAG: "True" }', 'restarts 3 FEs (FLAG true → True)'],
+  ['be_env: { PRICE: "1$" }', 'be_env: {}', 'restarts 3 BEs (PRICE 1$ → default)'],
+  ['be: { cpuset: "12" }', 'be: { cpuset: "1,2" }', 'restarts 3 BEs (cpuset 12 → 1,2)'],
+  ['run_as: "10001000"', 'run_as: "1000"', '(run_as 10001000 → 1000)'],
+  ['fe_env: { A: b }', 'fe_env: { A: c }, fe_conf: { qe_max_connection: 9 }', 'A b → c, qe_max_connection = 9'],
+])('a restart for %s → %s names the value', (before, after, said) => {
+  expect(headline(before, after)).toContain(said);
+});
+
+describe('a variable that is `True` now and was `true`', () => {
+  const withFlag = (value: string): string => yaml(three, `defaults: { fe_env: { FLAG: ${value} } }\n`);
+  const change = sides(withFlag('"true"'), withFlag('True'));
+
+  it('names the line that avoids the restart after an update from 0.2.0', () => {
+    const baseFiles = new Map([...change.baseFiles].filter(([path]) => path !== 'digests.txt'));
+    expect(reviewChange({ ...change, baseFiles }).dangers.filter(text => text.includes('FLAG'))).toEqual([
+      'The earlier release read `FLAG: True` as `true`. To avoid the restart, write `FLAG: "true"` in cluster.yaml and compile again.',
+    ]);
+  });
+
+  it('needs no warning after an edit', () => {
+    expect(reviewChange(change).dangers.join()).not.toContain('FLAG');
+  });
+});
+
+it('a secret among the variables is named without its values', () => {
+  const said = headline('fe_env: { DB_PASSWORD: hunter2 }', 'fe_env: { DB_PASSWORD: hunter3 }');
+  expect(said).toContain('(another DB_PASSWORD)');
+});
+
+it.each([
+  [
+    'is kept as Compose prints it',
+    'services: { starrocks-fe: { environment: { FLAG: "true", TZ: UTC }, ulimits: { nofile: { hard: 655350 }, nproc: { hard: 65535 } } } }',
+    { '192.168.1.10/starrocks-fe': 'FLAG true → True' },
+  ],
+  ['is no YAML', 'services: {', {}],
+])('the definition on a machine %s', (_how, compose, changes) => {
+  const { json, files } = side(yaml(three, 'defaults: { fe_env: { FLAG: "True", TZ: UTC } }\n'));
+  const wanted = (address: string, path: string) => files.get(`hosts/${address}/${path}`);
+  const now = (address: string, path: string) => (path === '.env' ? wanted(address, path) : compose);
+  expect(describeDefinitionChanges(json.hosts.slice(0, 1), { now, wanted })).toEqual(changes);
+});

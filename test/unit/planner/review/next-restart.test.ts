@@ -1,0 +1,43 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import { CONTAINER_CHANGES, type ContainerChange } from '#compiler/emit/kept-digests.ts';
+import { type BaseAndHead, reviewChange } from '#deploy/planner/review/review.ts';
+import { sides, three, yaml } from './sides.ts';
+
+const changes = CONTAINER_CHANGES as ContainerChange[];
+const real = [...CONTAINER_CHANGES];
+afterEach(() => void changes.splice(0, changes.length, ...real));
+
+/** An update of the program, from a release that knew no change but `knew`. */
+function updated(knew: string, ...added: readonly ContainerChange[]): BaseAndHead {
+  const before = sides(null, yaml(three));
+  const older = [...before.headFiles].map(([path, text]): [string, string] => [
+    path,
+    text
+      .replace(/(with the changes of starrocks-ha ).*/, `$1${knew}`)
+      .replace('sys_log_roll_num = 10', 'sys_log_roll_num = 9'),
+  ]);
+  changes.unshift(...added);
+  const after = sides(null, yaml(three));
+  return { ...after, base: before.head, baseFiles: new Map(older) };
+}
+
+describe('after an update of the program, a review', () => {
+  it('says what nodes take over at their next restart', () => {
+    const brings = 'better JVM options';
+    const { headline } = reviewChange(updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', brings }));
+    expect(headline).toBe(`changes nothing on any machine; 3 FEs take over ${brings} at their next restart`);
+  });
+
+  it('says nothing of releases that the repository had already', () => {
+    expect(reviewChange(updated(real[0]?.release ?? '')).headline).toBe('changes nothing on any machine');
+  });
+
+  it('says why nodes must restart, where a release cannot wait', () => {
+    const restarts = 'they leak passwords into their logs';
+    const { headline, waves } = reviewChange(
+      updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', brings: 'safe logs', restarts }),
+    );
+    expect(headline).toBe(`restarts 3 FEs (${restarts})`);
+    expect(waves.flatMap(({ steps }) => steps).filter(({ action }) => action === 'restart')).toHaveLength(3);
+  });
+});

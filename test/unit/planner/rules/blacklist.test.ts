@@ -1,0 +1,248 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { waveImpacts } from '#deploy/planner/plan/impact.ts';
+import { decideNext } from '#deploy/planner/plan/next.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { exploreStates } from '#deploy/planner/prove/prove.ts';
+import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
+import { buildView, initialRunMemory, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import { afterOperations, type Operation } from '#deploy/planner/world/operation.ts';
+import { stepTitle } from '#deploy/planner/world/step.ts';
+import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import type { StepRecord } from '#deploy/run/contract.ts';
+import { withFoldedReadmissions } from '#deploy/run/make-report.ts';
+import { newRunState } from '#deploy/run/run-state.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  type HostSketch,
+  machineOf,
+  meets,
+  plannedSteps,
+  stopped,
+  story,
+  uploaded,
+  withBlacklists,
+  withMachine,
+  withUnhealthy,
+} from '../plan/worlds.ts';
+
+const [one, two, three] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const all = [one, two, three];
+const policy = { version: '4.1.8' };
+const declared = (sketch: HostSketch = {}, more: Partial<ClusterJson> = {}) =>
+  cluster(
+    all.map(() => sketch),
+    { ...policy, ...more },
+  );
+const plain = declared();
+const changed = declared({ be_conf: 'x' });
+const running = withBlacklists(plain, deployed(plain));
+const due = uploaded(changed, meets(changed, running));
+
+const listed = (world: World, host: string, frontends: string[], automatic = false): World =>
+  withBlacklistEntry(world, frontends, `${host}:9050`, { id: `${host}:9050`, automatic });
+
+const noted = (world: World, host: string, blacklisted_on: string[]): World =>
+  withMachine(world, host, machine => ({
+    ...machine,
+    be: { 'starrocks-be': { storage: 'whole', cluster_id: 'new', member: 'new', blacklisted_on } },
+  }));
+
+/** A run was killed after it had taken this BE out. */
+const leftOut = (world: World, host: string): World => listed(noted(world, host, all), host, all);
+
+const kindOf = (operation: Operation): string => (operation.kind === 'sql' ? operation.statement.kind : operation.kind);
+const kindsOf = (desired: ClusterJson, world: World, request = everything) =>
+  plannedSteps(desired, world, request).map(({ operations }) => operations.map(kindOf));
+const entriesOf = ({ blacklists = {} }: World) =>
+  Object.entries(blacklists).flatMap(([fe, list]) => (list.known ? list.value.map(({ id }) => `${fe} ${id}`) : []));
+const asking = (intent: RunRequest['intent']): RunRequest => ({ ...everything, intent });
+const decision = (desired: ClusterJson, world: World) =>
+  decideNext(buildView({ desired, world, request: everything, memory: initialRunMemory(world) }));
+const clientsOf = (desired: ClusterJson, world: World) =>
+  waveImpacts(desired, makePlan(desired, world, everything)).flatMap(({ clients }) => clients);
+
+const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
+const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
+
+describe('before a planned stop, a BE', () => {
+  it('leaves queries and writes, and comes back before the next one leaves', () => {
+    expect(story(changed, due)).toEqual(
+      all.flatMap(host => [[`restart starrocks-be on ${host}`], [`take starrocks-be on ${host} off the blacklist`]]),
+    );
+    expect(kindsOf(changed, due).slice(0, 2)).toEqual([[...LEAVES, 'activate'], RETURNS]);
+    const { end } = makePlan(changed, due, everything);
+    expect([entriesOf(end), machineOf(end, one).be['starrocks-be']?.blacklisted_on]).toEqual([[], undefined]);
+    expect(clientsOf(changed, due).filter(text => text.includes('fail when'))).toEqual([]);
+  });
+
+  it.each<[string, ClusterJson, RunRequest, string]>([
+    ['a requested restart', plain, asking('restart'), 'restart'],
+    ['a change of release', declared({}, { version: '4.1.9' }), everything, 'activate'],
+    ['a reboot', plain, asking('reboot'), 'stop'],
+    ['a move of its data', declared({ data: '/data1' }), everything, 'moveData'],
+  ])('leaves for %s', (_what, desired, request, stop) => {
+    const world = meets(desired, running);
+    const leaving = kindsOf(desired, world, request).filter(kinds => kinds.includes('addToBlacklist'));
+    expect(leaving.map(kinds => kinds.indexOf('awaitLoads') < kinds.indexOf(stop))).toEqual([true, true, true]);
+    expect(entriesOf(makePlan(desired, world, request).end)).toEqual([]);
+  });
+
+  it('does not leave if it is down already', () => {
+    expect(kindsOf(changed, stopped(due, two, 'starrocks-be'))[0]).toEqual(['activate']);
+  });
+
+  it.each<[string, Partial<World>, string]>([
+    ['a table has fewer than three replicas', { low_replica_tables: known(['shop.notes']) }, 'shop.notes'],
+    ['the replicas of the tables are unknown', { low_replica_tables: unknown('too slow') }, 'too slow'],
+    ['the user lacks the privilege', { blacklist_denied: true, blacklists: {} }, 'GRANT BLACKLIST ON SYSTEM'],
+  ])('stays in if %s, and the plan says so', (_why, facts, named) => {
+    const world = { ...due, ...facts };
+    expect(kindsOf(changed, world)).toEqual([['activate'], ['activate'], ['activate']]);
+    expect(clientsOf(changed, world)).toContainEqual(expect.stringContaining(named));
+  });
+
+  it.each([
+    ['3.5.6', false],
+    ['4.0.4', true],
+  ])('that computes leaves on %s: %s', (version, leaves) => {
+    const shared_data = { location: 's3://lake', properties: {}, secrets: {} };
+    const lake = (cn: string) => declared({ be: 0, cn }, { version, shared_data, default_replication_num: 1 });
+    const world = meets(lake('x'), withBlacklists(lake(''), deployed(lake(''))));
+    expect(kindsOf(lake('x'), world).flat().includes('addToBlacklist')).toBe(leaves);
+    expect(clientsOf(lake('x'), world).some(text => text.includes('before 4.0.0'))).toBe(!leaves);
+  });
+});
+
+describe('an entry that a killed run has left', () => {
+  it('is removed by the next run, before another BE stops', () => {
+    expect(story(changed, leftOut(due, three)).slice(0, 2)).toEqual([
+      [`take starrocks-be on ${three} off the blacklist`],
+      [`restart starrocks-be on ${one}`],
+    ]);
+  });
+
+  it('makes the next run wait for the replicas that have missed writes meanwhile', () => {
+    const world = withUnhealthy(leftOut(due, three), 7);
+    const memory = initialRunMemory(world);
+    const back = afterOperations(plannedSteps(changed, world)[0]?.operations ?? [], changed, world, memory);
+    expect(decideNext(buildView({ desired: changed, world: back, request: everything, memory }))).toMatchObject({
+      kind: 'wait',
+      tablets_left: 7,
+    });
+  });
+
+  it('counts as a BE that is down, for a run that may not remove it', () => {
+    const request = { ...everything, hosts: new Set([one]) };
+    const { waves, waiting } = makePlan(changed, leftOut(due, three), request);
+    expect([waves, waiting.map(({ code }) => code)]).toEqual([[], ['E_GATE']]);
+    expect(waiting[0]?.message).toContain(`${three}/starrocks-be is on the blacklist of ${one}, ${two} and ${three}`);
+  });
+
+  it('counts, and stays noted, on an FE that serves clients and cannot be asked', () => {
+    const world = leftOut(due, three);
+    const answers = { ...world.answers, [`${two}/starrocks-fe`]: unknown('no SSH') };
+    const unseen = { ...world, answers, hosts: { ...world.hosts, [two]: unknown('no SSH') } };
+    const { end, waiting } = makePlan(changed, unseen, { ...everything, hosts: new Set([one, three]) });
+    expect(machineOf(end, three).be['starrocks-be']?.blacklisted_on).toEqual([two]);
+    expect(waiting.map(({ code, host }) => `${code} ${host}`)).toContain(`E_GATE ${one}`);
+  });
+
+  it('is removed by a run that has failed, though the BE is down', () => {
+    const world = stopped(leftOut(due, three), three, 'starrocks-be');
+    expect(kindsOf(changed, world, asking('rebalance'))).toEqual([RETURNS]);
+  });
+
+  it('is an error for status', () => {
+    expect(verifyCluster(plain, null, leftOut(running, three), new Set())).toMatchObject([
+      { kind: 'blacklisted', severity: 'error', node: `${three}/starrocks-be` },
+    ]);
+  });
+});
+
+describe('a report', () => {
+  const titles = (world: World) => {
+    const plan = makePlan(changed, world, everything);
+    const steps = plan.waves.flatMap(wave => wave.steps);
+    const records = steps.map((step, at): StepRecord => {
+      return {
+        step,
+        title: stepTitle(step),
+        outcome: at === steps.length - 1 ? 'failed' : 'done',
+        started: 0,
+        ended: 1,
+      };
+    });
+    const shown = withFoldedReadmissions({ ...newRunState(), plan, records });
+    return [shown.plan?.waves.flatMap(wave => wave.steps), shown.records.map(({ step }) => step)].map(list =>
+      list?.map(({ action }) => action).join(' '),
+    );
+  };
+
+  it('has the return of a BE as a step of its own only if it fails, or follows a killed run', () => {
+    expect(titles(due)).toEqual(['restart restart restart', 'restart restart restart readmit']);
+    expect(titles(leftOut(due, three))[0]).toBe('readmit restart restart restart');
+  });
+});
+
+describe('the entry of a person', () => {
+  const world = listed(due, three, [two]);
+
+  it('stays through the restart of its BE, and keeps the other BEs from stopping', () => {
+    const { end, waiting } = makePlan(changed, world, everything);
+    expect(story(changed, world)[0]).toEqual([`restart starrocks-be on ${three}`]);
+    expect(entriesOf(end)).toEqual([`${two} ${three}:9050`]);
+    expect(waiting.map(({ code, host }) => `${code} ${host}`)).toEqual([`E_GATE ${one}`, `E_GATE ${two}`]);
+  });
+
+  it('is a warning for status, with the statement that ends it', () => {
+    expect(verifyCluster(plain, null, listed(running, three, [two]), new Set())).toMatchObject([
+      { kind: 'blacklisted', severity: 'warning', hint: expect.stringContaining('DELETE BACKEND BLACKLIST') },
+    ]);
+  });
+});
+
+describe('a run waits', () => {
+  const first = uploaded(changed, meets(changed, running));
+
+  it('for an entry that StarRocks has made by itself', () => {
+    const world = listed(listed(first, three, [one], true), two, [one], true);
+    expect(decision(changed, world).kind).toBe('wait');
+  });
+
+  it('for an FE that has not shown its list', () => {
+    const world = { ...first, blacklists: { ...first.blacklists, [two]: unknown('no answer within 20 s') } };
+    expect(decision(changed, world).kind).toBe('wait');
+  });
+});
+
+describe('the proof', () => {
+  const [restart] = plannedSteps(changed, due);
+  const judged = (world: World, change: (operations: readonly Operation[]) => readonly Operation[] = all => all) =>
+    restart &&
+    invariantViolations(changed, { world, away: {} }, [{ ...restart, operations: change(restart.operations) }]);
+
+  it('takes a blacklisted BE for one that is down', () => {
+    expect(judged(due)).toEqual([]);
+    expect(judged(listed(due, three, [two]))).toEqual([expect.stringContaining('2 BEs would be away')]);
+    expect(judged(listed(due, three, [two]), all => all.slice(0, 2))).toHaveLength(1);
+  });
+
+  it('refuses an entry without a note, and a note that claims the entry of a person', () => {
+    expect(judged(due, all => all.slice(1))).toEqual([expect.stringContaining('nobody would know by whom')]);
+    expect(judged(listed(due, one, [two]))).toEqual([expect.stringContaining('changes while it exists')]);
+  });
+
+  it.each<[string, ClusterJson, World, RunRequest]>([
+    ['a deploy', changed, due, everything],
+    ['a reboot', plain, running, asking('reboot')],
+  ])('finds no moment in %s at which a fault leaves an entry, or two BEs out', (_what, desired, world, request) => {
+    const { story, exhaustive } = exploreStates(desired, world, request, { faults: 1, limit: 20_000 });
+    expect(story, story?.join('\n')).toBeNull();
+    expect(exhaustive).toBe(true);
+  });
+});

@@ -1,0 +1,314 @@
+import { describe, expect, it } from 'vitest';
+import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
+import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { exploreStates } from '#deploy/planner/prove/prove.ts';
+import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { failuresAmong } from '#deploy/planner/world/step.ts';
+import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  meets,
+  plannedSteps,
+  prepared,
+  rowsOf,
+  stopped,
+  story,
+  withBackends,
+  withMachine,
+  withRows,
+} from '../plan/worlds.ts';
+
+const disks = { disks: 3 };
+const three = cluster([disks, disks, disks]);
+const four = cluster([disks, disks, disks, disks]);
+const folder = (disk: number): string => `/opt/starrocks-ha/data/be-0/storage${disk === 0 ? '' : `-${disk}`}`;
+
+/** The same cluster after somebody wrote `disks_lost: true` at these machines. */
+const admitting = (desired: typeof three, ...addresses: readonly string[]): typeof three => ({
+  ...desired,
+  hosts: desired.hosts.map(host => (addresses.includes(host.address) ? { ...host, disks_lost: true } : host)),
+});
+
+interface Loss {
+  readonly disks?: readonly number[];
+  /** Tablets with too few healthy replicas elsewhere; null if nobody knows. */
+  readonly scarce?: number | null;
+  readonly unmounted?: boolean;
+}
+
+/** The folders are empty, and the start script refuses to start the BE: its container runs, and nothing answers. */
+function without(world: World, host: string, { disks = [1], scarce = 0, unmounted = false }: Loss = {}): World {
+  const emptied = withMachine(stopped(world, host, 'starrocks-be'), host, machine => ({
+    ...machine,
+    containers: machine.containers.map(one => ({ ...one, state: 'running' as const })),
+    be: {
+      'starrocks-be': {
+        storage: disks.length === 3 ? 'empty' : 'partial',
+        cluster_id: disks.length === 3 ? null : 'new',
+        member: 'new',
+        lost: disks.map(disk => ({ path: folder(disk), unmounted })),
+      },
+    },
+  }));
+  return withRows(emptied, rows => {
+    const id = rows.backends.find(row => row.host === host)?.id ?? '';
+    const backends = rows.backends.map(row => (row.host === host ? { ...row, tablet_num: 30 } : row));
+    const scarce_without = { ...rows.scarce_without, ...(scarce === null ? {} : { [id]: scarce }) };
+    return { ...rows, backends, unhealthy_tablets: 30, scarce_without };
+  });
+}
+
+const problemsOf = (desired: typeof three, world: World): (readonly [string, string | null, string])[] =>
+  makePlan(desired, world, everything).problems.map(({ code, host, message }) => [code, host, message]);
+
+describe.each([
+  ['three', three],
+  ['four', four],
+])('a BE of %s that has lost a disk', (_, desired) => {
+  it.each([[[1]], [[0, 2]]])('starts without it if other BEs have its tablets (disks %j)', lost => {
+    const world = without(deployed(desired), '10.0.0.2', { disks: lost });
+    const { waves, problems, end } = simulateRun(desired, world, everything);
+    expect(problems).toEqual([]);
+    expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
+      [['stop', 'forgetDisks']],
+      [['activate']],
+    ]);
+    expect(waves[0]?.steps[0]?.operations[1]).toMatchObject({ folders: lost.map(folder) });
+    expect(rowsOf(end).backends.every(row => row.alive)).toBe(true);
+    expect(makePlan(desired, end, everything).waves).toEqual([]);
+  });
+
+  it.each<[string, Loss, string]>([
+    ['tablets have too few replicas elsewhere', { scarce: 4 }, '4 of its tablets have too few healthy replicas'],
+    ['nobody knows what the others have', { scarce: null }, 'it is unknown whether'],
+    ['the disk is only not mounted', { unmounted: true }, 'it is not mounted'],
+  ])('is not touched while %s', (_what, loss, reason) => {
+    const world = without(deployed(desired), '10.0.0.2', loss);
+    expect(makePlan(desired, world, everything).waves).toEqual([]);
+    expect(problemsOf(desired, world)).toEqual([['E_DISK_LOST', '10.0.0.2', expect.stringContaining(reason)]]);
+  });
+
+  it('starts without it if cluster.yaml says that the data is lost, whatever the others have', () => {
+    const world = without(deployed(desired), '10.0.0.2', { scarce: 4 });
+    expect(story(admitting(desired, '10.0.0.2'), world)).toEqual([
+      ['give up the lost data of starrocks-be on 10.0.0.2'],
+      ['start starrocks-be on 10.0.0.2'],
+    ]);
+    const unmounted = without(deployed(desired), '10.0.0.2', { unmounted: true });
+    expect(problemsOf(admitting(desired, '10.0.0.2'), unmounted).map(([code]) => code)).toEqual(['E_DISK_LOST']);
+  });
+
+  it('is refused with all disks lost, until cluster.yaml says that the data is lost', () => {
+    const world = without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] });
+    expect(problemsOf(desired, world).map(([code]) => code)).toEqual(['E_STORAGE_LOST']);
+    const { waves, end } = simulateRun(admitting(desired, '10.0.0.2'), world, everything);
+    expect(waves.map(({ title }) => title)).toEqual(['give up lost disks', 'start BEs that are down']);
+    expect(rowsOf(end).backends.map(row => [row.id, row.alive])).toEqual(
+      rowsOf(world).backends.map(row => [row.id, true]),
+    );
+  });
+
+  it('waits for a BE that is down and can be started', () => {
+    const world = stopped(without(deployed(desired), '10.0.0.2'), '10.0.0.3', 'starrocks-be');
+    expect(story(desired, world)).toEqual([
+      ['start starrocks-be on 10.0.0.3'],
+      ['give up the lost data of starrocks-be on 10.0.0.2'],
+      ['start starrocks-be on 10.0.0.2'],
+    ]);
+  });
+
+  it('is refused while another BE is away for good', () => {
+    const world = stopped(without(deployed(desired), '10.0.0.2'), '10.0.0.3', 'starrocks-be');
+    const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknown('cut off') } };
+    expect(problemsOf(desired, cut)).toContainEqual([
+      'E_DISK_LOST',
+      '10.0.0.2',
+      expect.stringContaining('10.0.0.3/starrocks-be is not healthy'),
+    ]);
+  });
+});
+
+/** Nothing tells a running BE that its folders were emptied: it answers, and its row is alive. */
+function unnoticed(world: World, host: string, loss: Loss = {}): World {
+  const emptied = withBackends(without(world, host, loss), host, { alive: true });
+  return { ...emptied, answers: { ...emptied.answers, [`${host}/starrocks-be`]: known(true) } };
+}
+
+describe('a BE that runs on after it has lost a disk', () => {
+  const ALL = { disks: [0, 1, 2] };
+  const world = unnoticed(deployed(four), '10.0.0.2');
+  const STOP = ['stop starrocks-be on 10.0.0.2'];
+  const REPAIR = [['give up the lost data of starrocks-be on 10.0.0.2'], ['start starrocks-be on 10.0.0.2']];
+
+  it.each([
+    ['one disk', world],
+    ['all disks', unnoticed(deployed(four), '10.0.0.2', ALL)],
+    ['one disk, while no FE leads', { ...world, cluster: unknown('no FE answers') }],
+  ])('is an error without %s', (_, met) => {
+    expect(verifyCluster(four, null, met, new Set())).toContainEqual(
+      expect.objectContaining({
+        kind: 'data-lost',
+        severity: 'error',
+        node: '10.0.0.2/starrocks-be',
+        found: expect.stringContaining(folder(1)),
+      }),
+    );
+  });
+
+  it.each([world, { ...world, cluster: unknown('no FE answers') }])('is diagnosed, also without a leader (%#)', met => {
+    expect(diagnoseCluster(four, met, new Map()).filter(({ node }) => node.endsWith('be'))).toMatchObject([
+      { node: '10.0.0.2/starrocks-be', code: 'D_DATA_LOST' },
+    ]);
+  });
+
+  it.each([
+    ['a new disk', { storage: 'partial', cluster_id: 'new', member: 'new' }],
+    ['a first start', { storage: 'empty', cluster_id: null, member: null }],
+  ] as const)('is not confused with %s that is still empty', (_, data) => {
+    const met = withMachine(deployed(four), '10.0.0.2', machine => ({ ...machine, be: { 'starrocks-be': data } }));
+    expect([
+      verifyCluster(four, null, met, new Set()),
+      diagnoseCluster(four, met, new Map()),
+      story(four, met),
+    ]).toEqual([[], [], []]);
+  });
+
+  it('stops before all other work, even before uploads', () => {
+    const changed = cluster([{ ...disks, fe_conf: 'x' }, disks, disks, disks]);
+    expect(story(changed, meets(changed, world))).toEqual([
+      STOP,
+      prepared(1),
+      ...REPAIR,
+      ['restart starrocks-fe on 10.0.0.1'],
+    ]);
+  });
+
+  it('stops in a deploy for its machine alone', () => {
+    expect(story(four, world, { ...everything, hosts: new Set(['10.0.0.2']) })).toEqual([STOP, ...REPAIR]);
+  });
+
+  it.each<[string, Loss]>([
+    ['E_STORAGE_LOST', ALL],
+    ['E_DISK_LOST', { scarce: 4 }],
+  ])('stops also in a run that then fails with %s', (code, loss) => {
+    const { waves, problems, waiting } = makePlan(four, unnoticed(deployed(four), '10.0.0.2', loss), everything);
+    expect(waves.map(({ title }) => title)).toEqual(['stop a BE that has lost data']);
+    expect([problems, failuresAmong(waiting).map(one => one.code)]).toEqual([[], [code]]);
+  });
+
+  it('stops only after a BE that is down has started', () => {
+    const met = unnoticed(stopped(deployed(four), '10.0.0.3', 'starrocks-be'), '10.0.0.2');
+    expect(story(four, met)).toEqual([['start starrocks-be on 10.0.0.3'], STOP, ...REPAIR]);
+  });
+
+  it('stops with an outage only if cluster.yaml allows one', () => {
+    const pair = { ...four, default_replication_num: 2 };
+    expect(story(pair, world)).toEqual([['E_DISK_LOST']]);
+    expect(plannedSteps({ ...pair, allow_outage: true }, world)[0]).toMatchObject({
+      action: 'stop',
+      outage: expect.stringContaining('the data on 10.0.0.2/starrocks-be'),
+    });
+  });
+
+  it('runs on if its disk is only not mounted: its container may still have it', () => {
+    const met = unnoticed(deployed(four), '10.0.0.2', { unmounted: true });
+    expect(story(four, met)).toEqual([['E_DISK_LOST']]);
+    expect(problemsOf(four, met)[0]?.[2]).toContain('it is not mounted');
+  });
+
+  it('runs on beside another one: the folders of all machines may only be hidden', () => {
+    expect(story(four, unnoticed(world, '10.0.0.3'))).toEqual([['E_DISK_LOST', 'E_DISK_LOST']]);
+  });
+
+  it('keeps other BEs from restarting, says the proof too', () => {
+    const changed = cluster([disks, disks, { ...disks, be_conf: 'x' }, disks]);
+    const met = withRows(meets(changed, world), rows => ({ ...rows, unhealthy_tablets: 0 }));
+    expect(story(changed, met, { ...everything, hosts: new Set(['10.0.0.3']) })).toEqual([
+      prepared(3),
+      ['later: E_GATE 10.0.0.3'],
+    ]);
+    const restart = plannedSteps(changed, meets(changed, deployed(four))).slice(1);
+    expect(invariantViolations(changed, { world: met, away: {} }, restart)).toEqual([
+      'replicas are lost: 2 BEs would be away, and replication allows 1',
+    ]);
+  });
+
+  it('can be stopped on request, but neither restarted nor rebooted: it would not start again', () => {
+    const met = withRows(world, rows => ({ ...rows, unhealthy_tablets: 0 }));
+    const chosen = { hosts: new Set(['10.0.0.2']), service: 'starrocks-be' } as const;
+    expect(story(four, met, { ...chosen, intent: 'stop' })).toEqual([STOP]);
+    expect(story(four, met, { ...chosen, intent: 'restart' })).toEqual([['E_DATA_MISSING']]);
+    expect(story(four, met, { ...chosen, service: null, intent: 'reboot' })).toEqual([['E_DATA_MISSING']]);
+  });
+
+  it('is repaired without anything forbidden, with one fault at any moment', () => {
+    const found = exploreStates(four, world, everything, { faults: 1, limit: 20_000, safetyOnly: true });
+    expect(found).toMatchObject({ exhaustive: true, story: null });
+  });
+});
+
+describe('the refusal of a BE without any storage', () => {
+  const refusalIn = (desired: typeof three) =>
+    makePlan(desired, without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] }), everything).problems[0];
+
+  it('says when other BEs will have its tablets', () => {
+    expect(refusalIn(four)?.message).toContain('The leader still counts 30 tablets on 10.0.0.2/starrocks-be.');
+    expect(refusalIn(four)?.hint).toContain('15 minutes after the BE stopped');
+  });
+
+  it('lets nobody wait for that if the other BEs are too few', () => {
+    expect(refusalIn(three)?.hint).toContain('only 2 other BEs');
+    expect(refusalIn(three)?.hint).not.toContain('minutes');
+  });
+});
+
+describe('two BEs that have lost a disk each', () => {
+  const world = without(without(deployed(four), '10.0.0.2'), '10.0.0.3');
+
+  it('are refused, because each may have what the other one has lost', () => {
+    expect(makePlan(four, world, everything).waves).toEqual([]);
+    expect(problemsOf(four, world).map(([code, host]) => [code, host])).toEqual([
+      ['E_DISK_LOST', '10.0.0.2'],
+      ['E_DISK_LOST', '10.0.0.3'],
+    ]);
+  });
+
+  it('start one after the other if cluster.yaml says that the data is lost', () => {
+    expect(story(admitting(four, '10.0.0.2', '10.0.0.3'), world)).toEqual([
+      ['give up the lost data of starrocks-be on 10.0.0.2'],
+      ['start starrocks-be on 10.0.0.2'],
+      ['give up the lost data of starrocks-be on 10.0.0.3'],
+      ['start starrocks-be on 10.0.0.3'],
+    ]);
+  });
+});
+
+describe('a run that gives up a lost disk', () => {
+  it('does nothing forbidden and ends, with one fault at any moment', () => {
+    const world = without(deployed(three), '10.0.0.2');
+    expect(exploreStates(three, world, everything, { faults: 1, limit: 20_000 })).toMatchObject({
+      exhaustive: true,
+      story: null,
+    });
+  });
+
+  it.each<[string, World, string]>([
+    ['replicas are scarce', without(deployed(three), '10.0.0.2', { scarce: 1 }), 'that other BEs may not have'],
+    [
+      'nobody knows the replicas',
+      without(deployed(three), '10.0.0.2', { scarce: null }),
+      'that other BEs may not have',
+    ],
+    ['the disk is not mounted', without(deployed(three), '10.0.0.2', { unmounted: true }), 'only not mounted'],
+    ['another BE lacks one too', without(without(deployed(three), '10.0.0.2'), '10.0.0.3'), 'another BE is away'],
+    ['all data is gone', without(deployed(three), '10.0.0.2', { disks: [0, 1, 2] }), 'nobody has said that it is lost'],
+  ])('is judged unsafe where %s', (_, world, says) => {
+    const [step] = makePlan(three, without(deployed(three), '10.0.0.2'), everything).waves[0]?.steps ?? [];
+    if (step === undefined) throw new Error('nothing is planned');
+    const found = invariantViolations(three, { world, away: {} }, [step]);
+    expect(found).toEqual([expect.stringContaining(says)]);
+  });
+});

@@ -1,0 +1,89 @@
+import { describe, expect, it } from 'vitest';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { provePlan } from '#deploy/planner/prove/prove.ts';
+import { reviewChange } from '#deploy/planner/review/review.ts';
+import { stepTitle } from '#deploy/planner/world/step.ts';
+import type { Container, World } from '#deploy/planner/world/world.ts';
+import { settingsToChange } from '#deploy/remote/repository/settings-to-change.ts';
+import { everything, withContainer } from '../plan/worlds.ts';
+import { sides, three, yaml } from '../review/sides.ts';
+import { Compiled } from '../world/compiled.ts';
+
+const HOST = '192.168.1.12';
+const GB = 2 ** 30;
+const FIVE = 'resources: { memory: 5G }';
+
+/** Four machines, of which the third one has an FE and these keys. */
+const hosts = (keys: string): string[] => [
+  ...three.slice(0, 2),
+  `{ address: ${HOST}, ${keys} }`,
+  '{ address: 192.168.1.13, fe: none }',
+];
+
+function change(was: string, now: string, container: Partial<Container>) {
+  const compiled = new Compiled('', { hosts: hosts(now) });
+  const { desired } = compiled;
+  const seen = withContainer(
+    compiled.runningAs(new Compiled('', { hosts: hosts(was) })),
+    HOST,
+    'starrocks-fe',
+    container,
+  );
+  const world: World = { ...seen, ...settingsToChange(desired, seen) };
+  const plan = makePlan(desired.cluster, world, everything);
+  expect(provePlan(desired.cluster, world, everything, plan).problem).toBeNull();
+  return plan.waves
+    .flatMap(({ steps }) => steps)
+    .filter(({ service }) => service !== null)
+    .map(step => `${stepTitle(step).replace(` on ${HOST}`, '')}: ${step.reason}`);
+}
+
+const LEAVES = ['drain starrocks-be: it is no longer in cluster.yaml', 'remove starrocks-be: once it holds no tablets'];
+
+describe('the FE of a machine whose BE leaves', () => {
+  it('gets the memory of that BE once it is gone, without a restart', () => {
+    expect(change(FIVE, `${FIVE}, be: none`, { memory: 2 * GB })).toEqual([
+      ...LEAVES,
+      'change settings of starrocks-fe live: memory limit 2G → 5G',
+    ]);
+  });
+
+  it('gives it back before the BE starts again', () => {
+    expect(change(`${FIVE}, be: none`, FIVE, { memory: 5 * GB })).toEqual([
+      'change settings of starrocks-fe live: memory limit 5G → 2G',
+      'add starrocks-be: it is not registered',
+    ]);
+  });
+
+  it('restarts for a larger heap only once the BE is gone', () => {
+    expect(change('fe: follower', 'be: none', {})).toEqual([
+      ...LEAVES,
+      'restart starrocks-fe: FE_HEAP_MIB 4096 → 8192',
+    ]);
+  });
+
+  it('is said to need no restart in the review', () => {
+    const { headline } = reviewChange(sides(yaml(hosts(FIVE)), yaml(hosts(`${FIVE}, be: none`))));
+    expect(headline).toMatch(/sets memory limit 2G → 5G live on 1 FE; .*restarts no node$/);
+  });
+});
+
+describe('a node with another memory limit restarts', () => {
+  it('if anything else differs too', () => {
+    const steps = change(FIVE, `be: none, ${FIVE}, ulimits: { nofile: 70000 }`, { memory: 2 * GB });
+    expect(steps.at(-1)).toBe('restart starrocks-fe: nofile 655350 → 70000');
+  });
+
+  it('if its container has not taken the limit, and the plan says why', () => {
+    const now = `${FIVE}, be: none`;
+    const declines = new Compiled('', { hosts: hosts(now) }).desired.cluster.hosts[2]?.fe?.digest ?? '';
+    expect(change(FIVE, now, { memory: 2 * GB, declines }).at(-1)).toBe('restart starrocks-fe: memory limit 2G → 5G');
+  });
+
+  it('if it is to have none: Docker cannot take a limit away', () => {
+    const heap = 'be: none, resources: { fe_heap: 1G';
+    expect(change(`${heap}, memory: 5G }`, `${heap} }`, { memory: 5 * GB })).toEqual([
+      'restart starrocks-fe: memory limit 5G → none',
+    ]);
+  });
+});

@@ -1,0 +1,312 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { sha256 } from '#compiler/emit/sha256.ts';
+import { decideNext } from '#deploy/planner/plan/next.ts';
+import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { provePlan } from '#deploy/planner/prove/prove.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { stepTitle } from '#deploy/planner/world/step.ts';
+import type { BackendRow, DataCopy, ObservedMachine, World } from '#deploy/planner/world/world.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  meets,
+  plannedSteps,
+  rowsOf,
+  stopped,
+  story,
+  withBackends,
+  withMachine,
+  withRows,
+  withUnhealthy,
+} from '../plan/worlds.ts';
+
+const three = cluster([{}, {}, {}]);
+const disk = { data: '/data1' };
+const moved = cluster([disk, disk, disk]);
+const [FROM, TO] = ['/opt/starrocks-ha/data/be-0/storage', '/data1/be-0/storage'];
+const be = 'starrocks-be';
+
+/** A cluster that holds data in deploy_dir, and whose cluster.yaml now names another disk. */
+const before = meets(
+  moved,
+  withRows(deployed(three), rows => ({
+    ...rows,
+    backends: rows.backends.map(row => ({ ...row, tablet_num: 100, raw: { DataUsedCapacity: '40.000 GB' } })),
+  })),
+);
+
+const copy = (state: DataCopy['state']): DataCopy => ({
+  path: TO,
+  from: FROM,
+  aside: `${FROM}.moved`,
+  state,
+  tablets: 100,
+});
+const on = (world: World, host: string, change: Partial<ObservedMachine>): World =>
+  withMachine(world, host, machine => ({ ...machine, ...change }));
+
+/** Where the disk of the new folder is mounted. */
+const onDisks = (mount: string): Partial<ObservedMachine> => ({
+  disks: [{ path: TO, free: 2 ** 40, total: 2 ** 41, access: 'writable', mount }],
+});
+
+/** The same machines with these folders for the data of each BE. */
+const withStorage = (desired: ClusterJson, paths: readonly string[]): ClusterJson => ({
+  ...desired,
+  hosts: desired.hosts.map(host => ({
+    ...host,
+    be: host.be.map(one => ({
+      ...one,
+      digest: sha256(`${one.digest} ${paths.join()}`),
+      folders: [
+        ...one.folders.filter(({ use }) => use !== 'storage'),
+        ...paths.map((path, at) => ({
+          use: 'storage' as const,
+          host: path,
+          container: `/opt/starrocks/be/storage${at === 0 ? '' : `-${at}`}`,
+        })),
+      ],
+    })),
+  })),
+});
+
+const uploads = ['prepare 10.0.0.1', 'prepare 10.0.0.2', 'prepare 10.0.0.3'];
+const ofOne = (host: string): string[][] => [
+  [`copy the data of ${be} on ${host}`],
+  [`move the data of ${be} on ${host}`],
+  [`rename the old data folder of ${be} on ${host}`],
+];
+
+describe('data of BEs that is to be on another disk', () => {
+  it('is copied, moved and left behind, one BE after the other', () => {
+    expect(story(moved, before)).toEqual([uploads, ...['10.0.0.1', '10.0.0.2', '10.0.0.3'].flatMap(ofOne)]);
+  });
+
+  it('is believed to be there by the proof, whatever fails in between', () => {
+    expect(provePlan(moved, before, everything, makePlan(moved, before, everything)).problem).toBeNull();
+  });
+
+  it('leaves nothing to do for the next run', () => {
+    const { end } = simulateRun(moved, before, everything);
+    expect(simulateRun(moved, end, everything)).toMatchObject({ waves: [], waiting: [], problems: [] });
+    expect(end.hosts['10.0.0.1']).not.toHaveProperty('value.copies');
+  });
+
+  it('waits with the next BE until the leader has heard of all tablets of this one', () => {
+    const { waves } = simulateRun(moved, before, everything);
+    const arrived = waves.find(wave => wave.steps[0]?.action === 'rename')?.meets ?? before;
+    const waits = (change: Partial<BackendRow>): boolean => {
+      const world = withUnhealthy(withBackends(arrived, '10.0.0.1', change), 40);
+      return decideNext(readOnlyView(moved, world)).kind === 'wait';
+    };
+    const started = { last_start_time: '2026-01-01 00:00:01' };
+    expect([
+      waits({ ...started, reported: '2026-01-01 00:00:00' }),
+      waits({ ...started, reported: '2026-01-01 00:00:02', tablet_num: 60 }),
+      waits({ ...started, reported: '2026-01-01 00:00:02', tablet_num: 100 }),
+    ]).toEqual([true, true, false]);
+  });
+
+  it('would be called lost by the proof if a BE started without its last files', () => {
+    const steps = plannedSteps(moved, before);
+    const move = steps.find(({ action }) => action === 'move');
+    if (move === undefined) throw new Error('nothing moves');
+    const careless = { ...move, operations: move.operations.slice(1) };
+    const says = (world: World) => invariantViolations(moved, { world, away: {} }, [careless]);
+    const wrong = [`${stepTitle(move)}: a node starts in ${TO}, which lacks data of its old folder`];
+    expect([says(before), says(on(before, '10.0.0.1', { copies: [copy('near')] }))]).toEqual([wrong, wrong]);
+  });
+
+  it('may not go below a disk that is not mounted, says the proof', () => {
+    const steps = plannedSteps(moved, before);
+    const absent = on(before, '10.0.0.1', { unmounted: [TO] });
+    const wrong = steps
+      .filter(({ host, service }) => host === '10.0.0.1' && service === be)
+      .map(step => invariantViolations(moved, { world: absent, away: {} }, [step]).join());
+    expect(wrong.map(text => text.includes('whose disk is not mounted'))).toEqual([true, true, false]);
+  });
+
+  it('may not get another name, says the proof, while a BE uses it', () => {
+    const steps = plannedSteps(moved, before);
+    const rename = steps.filter(({ action }) => action === 'rename').slice(0, 1);
+    const early = on(before, '10.0.0.1', { copies: [copy('near')] });
+    expect(invariantViolations(moved, { world: early, away: {} }, rename)).toEqual([
+      expect.stringContaining('a data folder gets another name while its node uses it'),
+    ]);
+  });
+
+  it('goes on where a killed run has ended: while it copied, after that, and with a BE that is stopped', () => {
+    const rest = story(moved, before).slice(4);
+    const [first = [], second = [], third = []] = ofOne('10.0.0.1');
+    expect(story(moved, on(before, '10.0.0.1', { copies: [copy('begun')] }))).toEqual([
+      uploads,
+      first,
+      second,
+      third,
+      ...rest,
+    ]);
+    expect(story(moved, on(before, '10.0.0.1', { copies: [copy('near')] }))).toEqual([uploads, second, third, ...rest]);
+    const halted = stopped(on(before, '10.0.0.1', { copies: [copy('near')] }), '10.0.0.1', be);
+    const [start] = makePlan(moved, halted, everything).waves.slice(1);
+    expect(start?.steps[0]?.operations.map(({ kind }) => kind)).toEqual(['moveData', 'activate']);
+  });
+
+  it('keeps no BE down while much is to be copied: it first starts as it was', () => {
+    const halted = stopped(on(before, '10.0.0.1', { copies: [copy('begun')] }), '10.0.0.1', be);
+    const [, start] = makePlan(moved, halted, everything).waves;
+    expect(start?.steps[0]?.operations.map(({ kind }) => kind)).toEqual(['restart']);
+  });
+
+  it('moves with the BE stopped when its container is gone', () => {
+    const gone = on(stopped(before, '10.0.0.1', be), '10.0.0.1', { copies: [copy('begun')] });
+    const bare = withMachine(gone, '10.0.0.1', machine => ({
+      ...machine,
+      containers: machine.containers.filter(one => one.service !== be),
+    }));
+    const [, add] = makePlan(moved, bare, everything).waves;
+    expect(add?.steps[0]?.operations.map(({ kind }) => kind)).toEqual(['moveData', 'activate']);
+  });
+
+  it('stops no BE while another one is away', () => {
+    const away = stopped(on(before, '10.0.0.1', { copies: [copy('near')] }), '10.0.0.2', be);
+    const [, first, second] = story(moved, away);
+    expect([first, second]).toEqual([[`start ${be} on 10.0.0.2`], [`move the data of ${be} on 10.0.0.1`]]);
+  });
+
+  it.each<[string, Partial<ObservedMachine>, string]>([
+    ['the new folder is not empty', { taken: [TO] }, `${TO} is not empty`],
+    ['the new folder is on the root disk', onDisks('/'), `${TO} is on the root disk`],
+    ['the new folder gets other data', { copies: [{ ...copy('near'), from: '/disk9' }] }, `${TO} is not empty`],
+    [
+      'the disk is too small',
+      { disks: [{ path: TO, free: 30 * 2 ** 30, total: 2 ** 40, access: 'writable' }] },
+      '40 GB must go there',
+    ],
+  ])('stays on one machine, and the others go on, when %s', (_, change, reason) => {
+    const { waves, waiting } = makePlan(moved, on(before, '10.0.0.3', change), everything);
+    const hosts = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
+    expect([...hosts].filter(host => host !== '10.0.0.3')).toEqual(['10.0.0.1', '10.0.0.2']);
+    expect(waiting).toMatchObject([
+      { code: 'E_DATA_MOVED', host: '10.0.0.3', message: expect.stringContaining(reason) },
+    ]);
+  });
+
+  it('moves within the root disk only where cluster.yaml says that it belongs there', () => {
+    const meant = { ...moved, hosts: moved.hosts.map(host => ({ ...host, root_disk: true as const })) };
+    const onRoot = on(before, '10.0.0.3', onDisks('/'));
+    expect(story(meant, onRoot)).toEqual(story(moved, before));
+    expect(story(moved, on(before, '10.0.0.3', onDisks('/data1')))).toEqual(story(moved, before));
+  });
+
+  it('waits for a disk that is not mounted, and nothing happens on that machine', () => {
+    const absent = on(before, '10.0.0.3', { ...onDisks('/'), unmounted: [TO] });
+    const { waves, waiting } = makePlan(moved, absent, everything);
+    expect(new Set(waves.flatMap(wave => wave.steps.map(step => step.host)))).toEqual(
+      new Set(['10.0.0.1', '10.0.0.2']),
+    );
+    expect(waiting).toMatchObject([{ code: 'E_NOT_MOUNTED', host: '10.0.0.3', message: expect.stringContaining(TO) }]);
+  });
+
+  it.each<[string, readonly string[], string]>([
+    ['two folders change their places', ['/data2', '/data1'], 'is in use'],
+    ['the new folder stands in front of the old one', ['/data3', '/data1'], 'would be used as well'],
+  ])('stays when %s, because a folder is known by its place in the list', (_, folders, reason) => {
+    const stored = (paths: readonly string[]) => withStorage(three, paths);
+    const world = meets(stored(folders), deployed(stored(['/data1', '/data2'])));
+    const { waves, problems, waiting } = makePlan(stored(folders), world, everything);
+    expect(waves.flatMap(wave => wave.steps.map(step => step.action))).not.toContain('move');
+    expect([...problems, ...waiting].map(({ message }) => message).join()).toContain(reason);
+  });
+
+  it('copies only the folder that changes', () => {
+    const after = withStorage(three, ['/data1', '/data9']);
+    const world = meets(after, deployed(withStorage(three, ['/data1', '/data2'])));
+    const copies = makePlan(after, world, everything).waves.flatMap(wave =>
+      wave.steps.flatMap(step => step.operations.flatMap(one => (one.kind === 'copyData' ? one.folders : []))),
+    );
+    expect(copies).toEqual(Array.from({ length: 3 }, () => ({ from: '/data2', to: '/data9' })));
+  });
+
+  it('stays while a part of it is missing', () => {
+    const lost = [{ path: TO, unmounted: true }];
+    const data = { storage: 'partial', cluster_id: 'new', member: 'new', lost } as const;
+    const { problems } = makePlan(moved, on(before, '10.0.0.3', { be: { [be]: data } }), everything);
+    expect(problems.map(({ code }) => code)).toContain('E_DATA_MOVED');
+  });
+
+  it('stays when a table has one replica, unless cluster.yaml allows the outage', () => {
+    const single = { default_replication_num: 1 };
+    expect(story({ ...moved, ...single }, before)).toEqual([
+      ['later: E_OUTAGE 10.0.0.1', 'later: E_OUTAGE 10.0.0.2', 'later: E_OUTAGE 10.0.0.3'],
+    ]);
+    expect(story({ ...moved, ...single, allow_outage: true }, before)).toHaveLength(10);
+  });
+
+  it('moves before or after another release, never with it', () => {
+    const both = cluster([disk, disk, disk], { version: '3.4.10' });
+    const codes = makePlan(both, meets(both, before), everything).problems.map(({ code }) => code);
+    expect(new Set(codes)).toEqual(new Set(['E_VERSION_AND_MORE']));
+  });
+});
+
+it('moves the metadata of FEs, the leader’s last', () => {
+  const meta = { meta: '/data1' };
+  const other = cluster([meta, meta, meta]);
+  const world = meets(other, deployed(three));
+  const fe = 'starrocks-fe';
+  expect(rowsOf(world).leader).toBe('10.0.0.1');
+  const moves = story(other, world)
+    .flat()
+    .filter(title => title.startsWith('move'));
+  expect(moves).toEqual(['10.0.0.2', '10.0.0.3', '10.0.0.1'].map(host => `move the data of ${fe} on ${host}`));
+  expect(provePlan(other, world, everything, makePlan(other, world, everything)).problem).toBeNull();
+});
+
+describe('data that somebody has moved by hand', () => {
+  const one = cluster([disk, {}, {}]);
+  const halted = stopped(meets(one, deployed(three)), '10.0.0.1', be);
+  const brought = on(halted, '10.0.0.1', { brought: [TO] });
+
+  it('is taken as it is', () => {
+    const steps = plannedSteps(one, brought).filter(({ service }) => service === be);
+    expect(steps.map(({ reason, operations }) => [reason, operations.map(({ kind }) => kind)])).toEqual([
+      [`its data is in ${TO} already`, ['activate']],
+    ]);
+    expect(provePlan(one, brought, everything, makePlan(one, brought, everything)).problem).toBeNull();
+  });
+
+  it('needs a deploy: the old container would start without it', () => {
+    expect(story(one, brought, { ...everything, intent: 'start' })).toEqual([['E_DATA_MISSING']]);
+  });
+
+  it('is not offered to be given up while the new folder holds something else, which may be that data', () => {
+    const lost = { storage: 'empty', cluster_id: null, member: 'new' } as const;
+    const { problems, waiting } = makePlan(
+      one,
+      on(halted, '10.0.0.1', { taken: [TO], be: { [be]: lost } }),
+      everything,
+    );
+    expect([...problems, ...waiting].map(({ code, hint }) => [code, hint])).toEqual([
+      ['E_DATA_MOVED', expect.stringContaining('cluster_id')],
+    ]);
+  });
+});
+
+describe('with a table that has one replica', () => {
+  const thin = { ...before, single_replica_tables: ['sales.orders'] };
+
+  it('no data moves, and the plan names the table', () => {
+    const { waves, waiting } = makePlan(moved, thin, everything);
+    expect(waves).toEqual([]);
+    expect(waiting).toMatchObject(
+      [1, 2, 3].map(() => ({ code: 'E_OUTAGE', message: expect.stringContaining('sales.orders') })),
+    );
+  });
+
+  it('it moves as ever if cluster.yaml allows an outage', () => {
+    expect(story({ ...moved, allow_outage: true }, thin)).toEqual(story(moved, before));
+  });
+});

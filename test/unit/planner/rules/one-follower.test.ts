@@ -1,0 +1,83 @@
+import { describe, expect, it } from 'vitest';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { exploreStates } from '#deploy/planner/prove/prove.ts';
+import { withNewLeader } from '#deploy/planner/world/build-world.ts';
+import type { Operation } from '#deploy/planner/world/operation.ts';
+import type { Step } from '#deploy/planner/world/step.ts';
+import { becomes, cluster, everything, type HostSketch, plannedSteps, rowsOf, story } from '../plan/worlds.ts';
+
+const none: HostSketch = { fe: null };
+const three = cluster([{}, {}, {}]);
+const one = cluster([{}, none, none]);
+const world = becomes(one, three);
+
+const kinds = ({ operations }: Step): string[] =>
+  operations.map(operation => (operation.kind === 'sql' ? operation.statement.kind : operation.kind));
+
+describe('three followers become one', () => {
+  it('in one run: the second is dropped while it still votes, and stops at once', () => {
+    const [, , last] = plannedSteps(one, world).filter(
+      ({ service, action }) => service !== null && action !== 'remember',
+    );
+    expect(last && [last.host, kinds(last)]).toEqual([
+      '10.0.0.3',
+      ['dropFollower', 'stop', 'asideMetadata', 'removeContainer'],
+    ]);
+    const { waiting, end } = makePlan(one, world, everything);
+    expect([waiting, rowsOf(end).frontends.map(({ host }) => host)]).toEqual([[], ['10.0.0.1']]);
+  });
+
+  it('also if the others become observers', () => {
+    const observed = cluster([{}, { fe: 'observer' }, { fe: 'observer' }]);
+    const { waiting, end } = makePlan(observed, becomes(observed, three), everything);
+    expect([waiting, rowsOf(end).frontends.map(({ role }) => role)]).toEqual([[], ['LEADER', 'OBSERVER', 'OBSERVER']]);
+  });
+
+  it('not before the one that stays leads, because two are the worst number', () => {
+    const led = withNewLeader(world, '10.0.0.3');
+    expect(
+      story(one, led)
+        .flat()
+        .filter(title => title.includes('starrocks-fe')),
+    ).toEqual([]);
+    expect(makePlan(one, led, everything).waiting).toMatchObject([
+      { code: 'E_LEADER', host: '10.0.0.3', hint: expect.stringContaining('until 10.0.0.1 leads') },
+    ]);
+  });
+
+  it('whichever leads, with a release in which the leader hands over', () => {
+    const version = '4.2.0';
+    const newer = cluster([{}, none, none], { version });
+    const led = withNewLeader(becomes(newer, cluster([{}, {}, {}], { version })), '10.0.0.3');
+    const last = plannedSteps(newer, led).findLast(({ action }) => action === 'remove');
+    expect(last && kinds(last).slice(0, 3)).toEqual(['transferLeader', 'dropFollower', 'stop']);
+    expect(exploreStates(newer, led, everything, { faults: 1, limit: 9000, safetyOnly: true }).story).toBeNull();
+  });
+
+  it('without anything forbidden, with one fault at any moment', () => {
+    const found = exploreStates(one, world, everything, { faults: 1, limit: 9000, safetyOnly: true });
+    expect(found).toMatchObject({ exhaustive: true, story: null });
+  });
+});
+
+describe('the proof lets nobody drop a follower that runs', () => {
+  const pair = cluster([{}, {}, none]);
+  const two = becomes(one, pair);
+  const [step] = plannedSteps(one, two).filter(({ action }) => action === 'remove');
+  const judged = (met: typeof two, operations: readonly Operation[] = step?.operations ?? []) =>
+    step === undefined ? null : invariantViolations(one, { world: met, away: {} }, [{ ...step, operations }]);
+
+  it('but the last of two', () => {
+    expect(judged(two)).toEqual([]);
+    expect(judged(world)).toEqual([expect.stringContaining('an FE that runs is dropped')]);
+  });
+
+  it('and goes on running', () => {
+    expect(judged(two, step?.operations.slice(0, 1))).toEqual([expect.stringContaining('an FE that runs is dropped')]);
+  });
+
+  it('and leads', () => {
+    expect(judged(withNewLeader(two, '10.0.0.2'))).toEqual([expect.stringContaining('the leader is dropped')]);
+  });
+});

@@ -1,0 +1,125 @@
+import { describe, expect, it } from 'vitest';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { exploreStates } from '#deploy/planner/prove/prove.ts';
+import { rolloutDangers } from '#deploy/planner/review/headline.ts';
+import { setByHandDeviations, unreadSettingDeviations } from '#deploy/planner/verify/settings.ts';
+import { FULL_DEPLOY, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { findSettingDrift, type RunningSetting } from '#deploy/planner/world/setting-drift.ts';
+import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import { settingsToChange, wantedAndCurrentTexts } from '#deploy/remote/repository/settings-to-change.ts';
+import { Compiled } from '../world/compiled.ts';
+
+const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];
+const withFeConf = (lines: string) => new Compiled(`defaults: { fe_conf: { ${lines} } }\n`);
+const declared = withFeConf('max_running_txn_num_per_db: 1500');
+const shows = (name: string, value: string, more: Partial<RunningSetting> = {}) => ({
+  name,
+  value,
+  aliases: [],
+  ...more,
+});
+
+/** The world in which all nodes of one kind show these settings. */
+function meets(to: Compiled, settings: readonly RunningSetting[], { from = to, kind = 'fe' } = {}): World {
+  const seen = to.runningAs(from);
+  const world = { ...seen, ...settingsToChange(to.desired, seen) };
+  const running = Object.fromEntries(hosts.map(host => [`${host}/starrocks-${kind}`, known(settings)]));
+  return {
+    ...world,
+    setting_drift: findSettingDrift(to.desired.cluster, world, wantedAndCurrentTexts(to.desired, world), running),
+  };
+}
+
+const planOf = ({ desired }: Compiled, world: World) => makePlan(desired.cluster, world, FULL_DEPLOY);
+const told = (to: Compiled, world: World): string[] =>
+  planOf(to, world).waves.flatMap(({ steps }) => steps.map(({ action, reason }) => `${action}: ${reason}`));
+const byHand = (to: Compiled, world: World) => setByHandDeviations(readOnlyView(to.desired.cluster, world));
+
+describe('a declared value that differs in the running nodes', () => {
+  const world = meets(declared, [shows('max_running_txn_num_per_db', '5000')]);
+
+  it('is set back without a restart, whatever fails meanwhile', () => {
+    expect(told(declared, world)).toEqual(hosts.map(() => 'set: max_running_txn_num_per_db 5000 → 1500'));
+    expect(told(declared, planOf(declared, world).end)).toEqual([]);
+    expect(exploreStates(declared.desired.cluster, world, FULL_DEPLOY, { faults: 1, limit: 10_000 }).story).toBeNull();
+  });
+
+  it('is drift also if it is the default, as in an adopted container that has restarted', () => {
+    const to = new Compiled('defaults: { be_conf: { streaming_load_max_mb: 10240 } }\n');
+    const shown = shows('streaming_load_max_mb', '102400', { byDefault: '102400' });
+    expect(told(to, meets(to, [shown], { kind: 'be' }))[0]).toBe('set: streaming_load_max_mb 102400 → 10240');
+  });
+
+  it('is left to a restart if it would delete data at once', () => {
+    const to = withFeConf('catalog_trash_expire_second: 60');
+    const { waves, waiting } = planOf(to, meets(to, [shows('catalog_trash_expire_second', '999999')]));
+    expect(waves).toEqual([]);
+    expect(waiting).toMatchSnapshot([{ code: 'E_SETTING_DRIFT' }]);
+  });
+
+  it('is not set on one FE if the others are to keep another value', () => {
+    const own = '{ address: 192.168.1.12, fe_conf: { qe_slow_log_ms: 3000 } }';
+    const to = new Compiled('', { hosts: [...hosts.slice(0, 2), own] });
+    const { waves, waiting } = planOf(to, meets(to, [shows('qe_slow_log_ms', '5000')]));
+    expect([waves, waiting.map(({ code, host }) => `${code} ${host}`)]).toEqual([[], ['E_SETTING_DRIFT 192.168.1.12']]);
+  });
+});
+
+describe('a running value without a line', () => {
+  const shown = [shows('max_routine_load_task_num_per_be', '64')];
+  const toKeep = 'To keep it, write `max_routine_load_task_num_per_be: 64` under `fe_conf` in cluster.yaml.';
+
+  it('stays, and is named once with the line that keeps it', () => {
+    const world = meets(declared, shown);
+    expect(told(declared, world)).toEqual([]);
+    expect(byHand(declared, world)).toMatchObject([
+      {
+        expected: 'max_routine_load_task_num_per_be at its default of 16',
+        found: `64 on 3 FEs (${hosts.join(', ')})`,
+        hint: `The next restart takes it back. ${toKeep}`,
+      },
+    ]);
+  });
+
+  it('is lost with a restart, and the plan says so', () => {
+    const to = withFeConf('max_running_txn_num_per_db: 1500, qe_max_connection: 2000');
+    const world = meets(to, shown, { from: declared });
+    const { waves, end } = planOf(to, world);
+    expect(rolloutDangers(to.desired.cluster, world, waves)).toContain(
+      `max_routine_load_task_num_per_be = 64 is not in cluster.yaml, and is lost with the restart of 3 FEs (${hosts.join(', ')}). ${toKeep}`,
+    );
+    expect(byHand(to, end)).toEqual([]);
+  });
+
+  it('is not shown if it is a secret', () => {
+    const [found] = byHand(declared, meets(declared, [shows('authentication_ldap_simple_bind_root_pwd', 'hunter2')]));
+    expect(found?.expected).toContain('authentication_ldap_simple_bind_root_pwd');
+    expect(JSON.stringify(found)).not.toContain('hunter2');
+  });
+});
+
+it.each([
+  [
+    'a fraction',
+    'tablet_sched_balance_load_score_threshold: 0.00005',
+    shows('tablet_sched_balance_load_score_threshold', '5.0E-5'),
+  ],
+  ['a list', "authentication_chain: 'native,x'", shows('authentication_chain', '[native, x]')],
+  ['a word for false', 'default_mv_refresh_immediate: no', shows('default_mv_refresh_immediate', 'false')],
+  [
+    'an old name',
+    'disable_balance: true',
+    shows('tablet_sched_disable_balance', 'true', { aliases: ['disable_balance'] }),
+  ],
+  ['a line of the compiler that waits for a restart', '', shows('drop_backend_after_decommission', 'true')],
+  ['a value that the FE adjusts itself', '', shows('publish_version_max_threads', '7')],
+])('%s is no drift', (_, lines, shown) => {
+  expect(meets(withFeConf(lines), [shown]).setting_drift).toEqual({});
+});
+
+it('a run names the nodes whose running values it has not seen', () => {
+  const world = { ...meets(declared, []), setting_drift: { '192.168.1.11/starrocks-be': unknown('no FE answers') } };
+  expect(unreadSettingDeviations(readOnlyView(declared.desired.cluster, world))).toMatchObject([
+    { node: '192.168.1.11/starrocks-be', found: 'none, because no FE answers' },
+  ]);
+});

@@ -1,0 +1,570 @@
+import { describe, expect, it } from 'vitest';
+import { decideNext } from '#deploy/planner/plan/next.ts';
+import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
+import { updateFeData } from '#deploy/planner/world/build-world.ts';
+import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { buildView } from '#deploy/planner/world/cluster-view.ts';
+import { afterOperation, type Operation } from '#deploy/planner/world/operation.ts';
+import type { Step } from '#deploy/planner/world/step.ts';
+import { known, type UpgradeSwitches, unknown, type World } from '#deploy/planner/world/world.ts';
+import {
+  becomes,
+  cluster,
+  deployed,
+  everything,
+  meets,
+  rowsOf,
+  stopped,
+  story,
+  withContainer,
+  withMachine,
+} from '../plan/worlds.ts';
+
+const three = cluster([{}, {}, {}]);
+const newer = cluster([{}, {}, {}], { version: '3.4.10' });
+const running = meets(newer, deployed(three));
+
+/** Of a run that has already asked for an image: what it waits for is told by a test of its own. */
+const images = { before: {} };
+
+const operations = (world: World, desired = newer): Operation[] =>
+  simulateRun(desired, world, everything).waves.flatMap(wave => wave.steps.flatMap(step => [...step.operations]));
+
+const switched = (world: World, desired = newer): UpgradeSwitches[] =>
+  operations(world, desired).flatMap(one =>
+    one.kind === 'sql' && one.statement.kind === 'setSwitches' ? [one.statement.switches] : [],
+  );
+
+const codes = (desired: typeof newer, world: World): string[] =>
+  makePlan(desired, world, everything).problems.map(one => one.code);
+
+const usual: UpgradeSwitches = {
+  tablet_sched_max_scheduling_tablets: '2000',
+  tablet_sched_max_balancing_tablets: '500',
+  tablet_sched_disable_balance: 'false',
+  tablet_sched_disable_colocate_balance: 'true',
+  metadata_ignore_unknown_operation_type: 'false',
+};
+
+const none: UpgradeSwitches = {
+  tablet_sched_max_scheduling_tablets: '0',
+  tablet_sched_max_balancing_tablets: '0',
+  tablet_sched_disable_balance: 'true',
+  tablet_sched_disable_colocate_balance: 'true',
+  metadata_ignore_unknown_operation_type: 'false',
+};
+
+const withSwitches = (world: World, switches: UpgradeSwitches): World => ({
+  ...world,
+  switches: Object.fromEntries(Object.keys(world.switches).map(address => [address, switches])),
+});
+
+/** A run that was killed has written them down. */
+const withSaved = (world: World, switches: UpgradeSwitches, unhealthy = 0): World =>
+  ['10.0.0.1', '10.0.0.2', '10.0.0.3'].reduce(
+    (at, address) =>
+      withMachine(at, address, machine =>
+        updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, switches, unhealthy } })),
+      ),
+    world,
+  );
+
+/** What a run does last when it stopped on the way. */
+const rebalancing = (world: World) =>
+  decideNext(
+    buildView({
+      desired: newer,
+      world,
+      request: { ...everything, intent: 'rebalance' },
+      memory: { started: {}, unhealthy_before: 0 },
+    }),
+  );
+
+/** The world right before the first step of the plan that is meant. */
+function halfway(desired: typeof newer, world: World, until: (step: Step) => boolean): World {
+  let at = world;
+  for (const wave of simulateRun(desired, world, everything).waves) {
+    if (wave.steps.some(step => step.action !== 'prepare' && step.action !== 'note' && until(step))) return at;
+    for (const operation of wave.steps.flatMap(step => step.operations)) at = afterOperation(operation, desired, at);
+    at = afterHeartbeats(desired, at);
+  }
+  throw new Error('there is no such step');
+}
+
+describe('an upgrade', () => {
+  const noted = [1, 2, 3].map(at => `save the tablet balancing settings on 10.0.0.${at}`);
+
+  it('takes BEs, then followers, then the leader, with balancing off from before the first to after the last', () => {
+    expect(story(newer, running)).toEqual([
+      ['prepare 10.0.0.1', 'prepare 10.0.0.2', 'prepare 10.0.0.3'],
+      ['write the metadata as an image'],
+      noted,
+      ['switch tablet balancing off'],
+      ['upgrade starrocks-be on 10.0.0.1'],
+      ['upgrade starrocks-be on 10.0.0.2'],
+      ['upgrade starrocks-be on 10.0.0.3'],
+      ['upgrade starrocks-fe on 10.0.0.2'],
+      // It has forgotten that it was off.
+      ['switch tablet balancing off'],
+      ['upgrade starrocks-fe on 10.0.0.3'],
+      ['switch tablet balancing off'],
+      ['upgrade starrocks-fe on 10.0.0.1'],
+      ['restore tablet balancing'],
+      noted,
+    ]);
+  });
+
+  it('writes down how the switches were, on every FE, and leaves them so at its end', () => {
+    const world = withSwitches(running, usual);
+    const written = operations(world).filter(one => one.kind === 'writeSwitches');
+    expect(written.slice(0, 3).map(one => one.switches)).toEqual([usual, usual, usual]);
+    expect(written.slice(3).map(one => one.switches)).toEqual([null, null, null]);
+    expect(switched(world).at(0)).toEqual(none);
+    expect(switched(world).at(-1)).toEqual(usual);
+    expect(Object.values(simulateRun(newer, world, everything).end.switches)).toEqual([usual, usual, usual]);
+  });
+
+  it('copies the metadata of every FE before it starts with the new release', () => {
+    const steps = simulateRun(newer, running, everything).waves.flatMap(wave => wave.steps);
+    const fes = steps.filter(step => step.action === 'upgrade' && step.service === 'starrocks-fe');
+    expect(fes.map(step => step.operations.map(one => one.kind))).toEqual(
+      [1, 2, 3].map(() => ['copyMetadata', 'activate']),
+    );
+    expect(fes[0]?.reason).toBe('3.3.18 becomes 3.4.10');
+  });
+
+  it('touches no node before the new image of the metadata is on every FE', () => {
+    const images = { before: { '10.0.0.1': [7], '10.0.0.2': [7], '10.0.0.3': [7] } };
+    const memory = { started: {}, unhealthy_before: 0, images };
+    const image = (world: World, address: string, number: number) =>
+      withMachine(world, address, machine => updateFeData(machine, fe => ({ ...fe, image: number })));
+    const half = halfway(newer, running, step => step.action === 'image');
+    const pushed = image(image(image(half, '10.0.0.1', 9), '10.0.0.2', 9), '10.0.0.3', 7);
+    expect(decideNext(buildView({ desired: newer, world: pushed, request: everything, memory }))).toMatchObject({
+      kind: 'wait',
+      reason: 'the new image of the metadata is on 10.0.0.3',
+      limit_seconds: newer.timeouts.image,
+    });
+    expect(
+      decideNext(buildView({ desired: newer, world: image(pushed, '10.0.0.3', 9), request: everything, memory })),
+    ).toMatchObject({
+      kind: 'wave',
+      title: 'save the tablet balancing settings',
+    });
+  });
+
+  it('tries one BE first, however many may be away', () => {
+    const many = (version: string) =>
+      cluster(
+        Array.from({ length: 6 }, () => ({})),
+        { version, default_replication_num: 5 },
+      );
+    const waves = simulateRun(many('3.3.19'), meets(many('3.3.19'), deployed(many('3.3.18'))), everything).waves;
+    const widths = waves
+      .map(wave => wave.steps.filter(step => step.service === 'starrocks-be' && step.action === 'upgrade').length)
+      .filter(width => width > 0);
+    expect(widths).toEqual([1, 2, 2, 1]);
+  });
+
+  it('lets tablets be repaired, and nothing else move, before the next BE is touched', () => {
+    const half = withSaved(
+      halfway(newer, running, step => step.host === '10.0.0.2' && step.action === 'upgrade'),
+      usual,
+    );
+    const sick = { ...half, cluster: known({ ...rowsOf(half), unhealthy_tablets: 4 }) };
+    const memory = { started: {}, unhealthy_before: 0, images };
+    const repairing = { ...none, tablet_sched_max_scheduling_tablets: '2000' };
+    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
+      title: 'allow tablet repair',
+      steps: [{ operations: [{ statement: { kind: 'setSwitches', switches: repairing } }] }],
+    });
+    expect(
+      decideNext(buildView({ desired: newer, world: withSwitches(sick, repairing), request: everything, memory })),
+    ).toMatchObject({
+      kind: 'wait',
+      reason: '10.0.0.2/starrocks-be may be restarted',
+    });
+    const whole = { ...sick, cluster: known({ ...rowsOf(half), unhealthy_tablets: 0 }) };
+    expect(
+      decideNext(buildView({ desired: newer, world: withSwitches(whole, repairing), request: everything, memory })),
+    ).toMatchObject({
+      steps: [{ operations: [{ statement: { kind: 'setSwitches', switches: none } }] }],
+    });
+  });
+
+  it('touches no further BE while more tablets are unwhole than before the first of its runs', () => {
+    const started = withSaved(
+      halfway(newer, running, step => step.host === '10.0.0.2' && step.action === 'upgrade'),
+      usual,
+      2,
+    );
+    const sick = { ...started, cluster: known({ ...rowsOf(started), unhealthy_tablets: 9 }) };
+    // A run that begins now sees nine, and must not take them for what is usual.
+    const memory = { started: {}, unhealthy_before: 9, images };
+    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
+      title: 'allow tablet repair',
+    });
+    const whole = { ...sick, cluster: known({ ...rowsOf(started), unhealthy_tablets: 2 }) };
+    expect(decideNext(buildView({ desired: newer, world: whole, request: everything, memory }))).toMatchObject({
+      steps: [{ action: 'upgrade', host: '10.0.0.2' }],
+    });
+  });
+
+  it('is finished by the next run, which brings back what the first one wrote down', () => {
+    const killed = withSaved(withSwitches(running, none), usual);
+    expect(
+      operations(killed)
+        .filter(one => one.kind === 'writeSwitches')
+        .map(one => one.switches),
+    ).toEqual([null, null, null]);
+    expect(switched(killed).at(-1)).toEqual(usual);
+  });
+
+  it('brings the switches back when a run was killed right at its end', () => {
+    const killed = withSaved(withSwitches(deployed(newer), none), usual);
+    expect(story(newer, killed)).toEqual([['restore tablet balancing'], noted]);
+  });
+
+  it('brings them back before the next restart, which waits for tablets that are repaired only then', () => {
+    const changed = cluster([{ be_conf: 'x' }, {}, {}], { version: newer.version });
+    const killed = withSaved(withSwitches(deployed(newer), none), usual);
+    expect(story(changed, killed).slice(1)).toEqual([
+      ['restore tablet balancing'],
+      noted,
+      ['restart starrocks-be on 10.0.0.1'],
+    ]);
+  });
+
+  it('that was broken off waits for a leader before it brings the switches back, and forgets nothing meanwhile', () => {
+    const killed = { ...withSaved(running, usual), cluster: unknown('an election'), switches: {} };
+    expect(rebalancing(killed)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
+    expect(rebalancing({ ...killed, ...withSaved(running, usual), switches: {} })).toEqual({ kind: 'done' });
+  });
+
+  it('that was broken off keeps what it wrote down beside an FE that runs and does not say how it balances', () => {
+    const world = withSaved(withSwitches(running, usual), usual);
+    const { '10.0.0.3': _silent, ...switches } = world.switches;
+    const forgets = (at: World) => {
+      const decision = rebalancing(at);
+      return decision.kind === 'wave' ? decision.steps.map(step => step.host) : decision;
+    };
+    expect(forgets({ ...world, switches })).toEqual(['10.0.0.1', '10.0.0.2']);
+    expect(forgets({ ...stopped(world, '10.0.0.3', 'starrocks-fe'), switches })).toEqual([
+      '10.0.0.1',
+      '10.0.0.2',
+      '10.0.0.3',
+    ]);
+  });
+
+  it('touches no node beside an FE that runs and does not say how it balances', () => {
+    const { waves } = simulateRun(newer, running, everything);
+    const rolling = waves.find(wave => wave.steps.some(step => step.service === 'starrocks-be'))?.meets ?? running;
+    const memory = { started: {}, unhealthy_before: 0, images };
+    const decide = (world: World) => decideNext(buildView({ desired: newer, world, request: everything, memory }));
+    expect(decide(rolling)).toMatchObject({ kind: 'wave', steps: [{ service: 'starrocks-be' }] });
+    const { '10.0.0.1': _silent, ...switches } = rolling.switches;
+    const reason = '10.0.0.1 report their tablet balancing settings';
+    expect(decide({ ...rolling, switches })).toMatchObject({ kind: 'wait', reason });
+    // One that is down has forgotten them, and waits for nobody.
+    expect(decide({ ...stopped(rolling, '10.0.0.1', 'starrocks-fe'), switches })).not.toMatchObject({ reason });
+  });
+
+  it('starts an FE that is down as it was, until its turn comes', () => {
+    const world = stopped(running, '10.0.0.2', 'starrocks-fe');
+    const titles = story(newer, world).flat();
+    expect(titles.indexOf('start starrocks-fe on 10.0.0.2')).toBeLessThan(
+      titles.indexOf('upgrade starrocks-be on 10.0.0.1'),
+    );
+    const start = simulateRun(newer, world, everything)
+      .waves.flatMap(wave => wave.steps)
+      .find(step => step.action === 'start');
+    expect(start?.operations).toMatchObject([{ kind: 'restart', expects: 'fe-' }]);
+    expect(titles).toContain('upgrade starrocks-fe on 10.0.0.2');
+  });
+
+  it('of a cluster that stands still starts it as it was first, all FEs together', () => {
+    const off = [1, 2, 3].reduce(
+      (at, host) => stopped(stopped(at, `10.0.0.${host}`, 'starrocks-fe'), `10.0.0.${host}`, 'starrocks-be'),
+      running,
+    );
+    const world = { ...off, cluster: unknown('nobody leads') };
+    const waves = simulateRun(newer, world, everything).waves;
+    const start = waves.find(wave => wave.steps.some(step => step.action === 'start'));
+    expect(start?.steps.flatMap(step => step.operations.map(one => one.kind))).toEqual([
+      'restart',
+      'restart',
+      'restart',
+    ]);
+    expect(waves.flatMap(wave => wave.steps).filter(step => step.action === 'upgrade')).toHaveLength(6);
+  });
+
+  it('takes one FE that has just ended, and that Docker still calls healthy, for no moved port', () => {
+    const ended = { ...running, answers: { ...running.answers, '10.0.0.1/starrocks-fe': known(false) } };
+    expect(codes(newer, ended)).not.toContain('E_FE_PORT_MOVED');
+    const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, known(false)] as const);
+    const moved = { ...running, cluster: unknown('nobody answers'), answers: Object.fromEntries(silent) };
+    expect(codes(newer, moved)).toContain('E_FE_PORT_MOVED');
+  });
+
+  it('takes FEs that have just lost their majority, and still listen on their ports, for no moved port', () => {
+    const listeners = [{ port: 9030, owner: 'java (7)', service: 'starrocks-fe' }];
+    const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, known(false)] as const);
+    const led = [1, 2, 3].reduce(
+      (world, at) => withMachine(world, `10.0.0.${at}`, machine => ({ ...machine, listeners })),
+      running,
+    );
+    const lost = { ...led, cluster: unknown('nobody leads'), answers: Object.fromEntries(silent) };
+    expect(codes(newer, lost)).not.toContain('E_FE_PORT_MOVED');
+  });
+
+  it('without a majority to spare takes the outage that cluster.yaml allows', () => {
+    const alone = (version: string, policy = {}) => cluster([{}], { version, default_replication_num: 1, ...policy });
+    expect(story(alone('3.4.10'), meets(alone('3.4.10'), deployed(alone('3.3.18'))))).toEqual([
+      ['later: E_OUTAGE 10.0.0.1', 'later: E_OUTAGE 10.0.0.1'],
+    ]);
+    const allowed = alone('3.4.10', { allow_outage: true });
+    expect(codes(allowed, meets(allowed, deployed(alone('3.3.18'))))).toEqual([]);
+  });
+});
+
+describe('a downgrade', () => {
+  it('takes followers, the leader, then BEs', () => {
+    const titles = story(three, meets(three, deployed(newer)))
+      .flat()
+      .filter(title => title.startsWith('downgrade'));
+    expect(titles).toEqual([
+      ...[2, 3, 1].map(at => `downgrade starrocks-fe on 10.0.0.${at}`),
+      ...[1, 2, 3].map(at => `downgrade starrocks-be on 10.0.0.${at}`),
+    ]);
+  });
+
+  it('is what a revert in the middle of an upgrade is: of those that were upgraded', () => {
+    const half = halfway(
+      newer,
+      running,
+      step => step.host === '10.0.0.3' && step.service === 'starrocks-fe' && step.action === 'upgrade',
+    );
+    const titles = story(three, meets(three, half)).flat();
+    expect(titles.filter(title => title.startsWith('downgrade'))).toEqual([
+      'downgrade starrocks-fe on 10.0.0.2',
+      ...[1, 2, 3].map(at => `downgrade starrocks-be on 10.0.0.${at}`),
+    ]);
+    expect(titles.slice(-4)).toEqual([
+      'restore tablet balancing',
+      ...[1, 2, 3].map(at => `save the tablet balancing settings on 10.0.0.${at}`),
+    ]);
+  });
+});
+
+describe('an upgrade that begins below the floor of its own way back', () => {
+  const at = (version: string) => cluster([{}, {}, {}], { version });
+  const [old, wanted, between] = [at('3.5.6'), at('4.0.16'), at('3.5.12')];
+  const begun = (service: 'starrocks-be' | 'starrocks-fe') =>
+    halfway(
+      wanted,
+      meets(wanted, deployed(old)),
+      step => step.host === '10.0.0.3' && step.service === service && step.action === 'upgrade',
+    );
+  const changes = (desired: typeof old, world: World): string[] =>
+    story(desired, meets(desired, world))
+      .flat()
+      .filter(title => /^(up|down)grade/.test(title));
+
+  it('can be taken back while only BEs have changed', () => {
+    expect(codes(old, meets(old, begun('starrocks-be')))).toEqual([]);
+    expect(changes(old, begun('starrocks-be'))).toEqual([1, 2].map(one => `downgrade starrocks-be on 10.0.0.${one}`));
+  });
+
+  it('can go to a release between both, whose BEs are never older than an FE', () => {
+    expect(changes(between, begun('starrocks-be'))).toEqual([
+      'downgrade starrocks-be on 10.0.0.1',
+      'downgrade starrocks-be on 10.0.0.2',
+      'upgrade starrocks-be on 10.0.0.3',
+      ...[2, 3, 1].map(one => `upgrade starrocks-fe on 10.0.0.${one}`),
+    ]);
+  });
+
+  it('is told the release that can read the metadata once an FE has changed, and goes there', () => {
+    const world = begun('starrocks-fe');
+    expect(makePlan(old, meets(old, world), everything).problems).toMatchObject([
+      { code: 'E_VERSION_PATH', hint: 'Write 3.5.11 or a later release of 3.5.' },
+    ]);
+    expect(changes(between, world)).toEqual([
+      'downgrade starrocks-fe on 10.0.0.2',
+      // BEs are newer than every FE now, and so they go on as in an upgrade.
+      ...[1, 2, 3].map(one => `downgrade starrocks-be on 10.0.0.${one}`),
+      'upgrade starrocks-fe on 10.0.0.3',
+      'upgrade starrocks-fe on 10.0.0.1',
+    ]);
+  });
+});
+
+describe('a setting of BEs with which they write data that the older series cannot read', () => {
+  const [old, now] = ['4.1.9', '4.2.0'].map(version => cluster([{}, {}, {}], { version }));
+  const problems = (from = now, to = old, one_way: readonly string[] = ['plain_offset']) =>
+    from === undefined || to === undefined
+      ? null
+      : makePlan(to, { ...meets(to, deployed(from)), one_way }, everything).problems.map(one => one.message);
+
+  it('leaves no way back', () => {
+    expect(problems()).toEqual([
+      'StarRocks 4.2.0 cannot change to 4.1.9: BEs have written data with `plain_offset`, which 4.1 cannot read.',
+    ]);
+    expect([problems(now, old, []), problems(old, now)]).toEqual([[], []]);
+  });
+});
+
+describe('a downgrade to an older series', () => {
+  const written = (world: World, desired = three) =>
+    operations(meets(desired, world), desired).flatMap(one => (one.kind === 'writeSwitches' ? [one.reads_newer] : []));
+
+  it('lets the older FEs read the journal of a newer leader, until an image of their own is everywhere', () => {
+    expect(written(deployed(newer))).toEqual([true, true, true, false, false, false]);
+    const ignores = switched(meets(three, deployed(newer)), three).map(
+      one => one.metadata_ignore_unknown_operation_type,
+    );
+    expect([ignores.at(0), ignores.at(-1)]).toEqual(['true', 'false']);
+    const titles = story(three, meets(three, deployed(newer))).flat();
+    const last = titles.lastIndexOf('write the metadata as an image');
+    expect(last).toBeGreaterThan(titles.indexOf('downgrade starrocks-be on 10.0.0.3'));
+    expect(last).toBeLessThan(titles.indexOf('restore tablet balancing'));
+  });
+
+  it('that was broken off balances tablets again, and leaves its FEs able to read that journal', () => {
+    const half = halfway(
+      three,
+      meets(three, deployed(newer)),
+      step => step.host === '10.0.0.1' && step.action === 'downgrade',
+    );
+    const decision = decideNext(
+      buildView({
+        desired: three,
+        world: half,
+        request: { ...everything, intent: 'rebalance' },
+        memory: { started: {}, unhealthy_before: 0 },
+      }),
+    );
+    expect(decision).toMatchObject({ title: 'restore tablet balancing and cloning' });
+    const [told] = decision.kind === 'wave' ? decision.steps.flatMap(step => step.operations) : [];
+    expect(told).toMatchObject({
+      statement: {
+        switches: { tablet_sched_disable_balance: 'false', metadata_ignore_unknown_operation_type: 'true' },
+      },
+    });
+  });
+
+  it('within a series needs none of this', () => {
+    const patch = cluster([{}, {}, {}], { version: '3.4.11' });
+    expect(written(deployed(patch), newer)).toEqual([false, false, false, false, false, false]);
+  });
+});
+
+describe('a revert of what never came up', () => {
+  /** Its container has the new release, and its row is that of the last heartbeat. */
+  const broken = (service: 'starrocks-be' | 'starrocks-fe') => {
+    const world = deployed(three);
+    const [, host] = newer.hosts;
+    const wanted = [host?.fe, ...(host?.be ?? [])].find(one => one?.name === service);
+    const silent = { ...world, answers: { ...world.answers, [`10.0.0.2/${service}`]: known(false) } };
+    return withContainer(silent, '10.0.0.2', service, {
+      image: wanted?.image ?? '',
+      digest: wanted?.digest ?? '',
+      health: 'unhealthy',
+    });
+  };
+  const steps = (world: World) =>
+    simulateRun(three, meets(three, world), everything).waves.flatMap(wave =>
+      wave.steps.flatMap(step => (step.action === 'downgrade' ? step.operations.map(one => one.kind) : [])),
+    );
+
+  it('takes a BE back with balancing off, as any other', () => {
+    expect(story(three, meets(three, broken('starrocks-be'))).flat()).toContain('switch tablet balancing off');
+    expect(steps(broken('starrocks-be'))).toEqual(['activate']);
+  });
+
+  it('takes an FE back after its metadata was copied, as any other', () => {
+    expect(steps(broken('starrocks-fe'))).toEqual(['copyMetadata', 'activate']);
+  });
+});
+
+describe('a change of the version is refused', () => {
+  const to = (version: string) => cluster([{}, {}, {}], { version });
+  const from = (version: string, wanted: string): [typeof newer, World] => [
+    to(wanted),
+    meets(to(wanted), deployed(to(version))),
+  ];
+
+  it.each([
+    ['3.3.18', '3.5.6', 'E_VERSION_PATH'],
+    ['3.4.9', '3.5.6', 'E_VERSION_PATH'],
+    ['3.4.4', '3.3.8', 'E_VERSION_PATH'],
+    ['3.5.6', '3.5.1', 'E_VERSION_PATH'],
+    ['4.0.3', '3.5.9', 'E_VERSION_PATH'],
+    ['4.1.8', '4.0.5', 'E_VERSION_PATH'],
+    ['4.2.0', '4.1.8', 'E_VERSION_PATH'],
+  ])('from %s to %s', (old, wanted, code) => {
+    expect(codes(...from(old, wanted))).toEqual([code]);
+    expect(makePlan(...from(old, wanted), everything).waves).toEqual([]);
+  });
+
+  it('while a machine cannot be looked at', () => {
+    const world = { ...running, hosts: { ...running.hosts, '10.0.0.3': unknown('cut off') } };
+    expect(makePlan(newer, world, everything).problems).toMatchObject([
+      {
+        code: 'E_VERSION_AWAY',
+        message: 'The change from 3.3.18 to 3.4.10 needs every machine, but 10.0.0.3 cannot be checked: cut off.',
+      },
+    ]);
+  });
+
+  it('together with a machine that comes or goes, or a role that changes', () => {
+    const grown = cluster([{}, {}, {}, { fe: null }], { version: '3.4.10' });
+    expect(codes(grown, meets(grown, deployed(three)))).toEqual(['E_VERSION_AND_MORE']);
+    const four = cluster([{}, {}, {}, { fe: null }]);
+    expect(codes(newer, becomes(newer, four))).toEqual(['E_VERSION_AND_MORE']);
+    const leaves = becomes(newer, four);
+    const silent = { ...leaves, cluster: unknown('nobody leads') };
+    expect(codes(newer, silent)).toEqual(['E_VERSION_AND_MORE']);
+    const cut = { ...silent, hosts: { ...leaves.hosts, '10.0.0.4': unknown('cut off') } };
+    expect(codes(newer, cut)).toEqual(['E_VERSION_AND_MORE']);
+    const turned = cluster([{}, {}, { fe: 'observer' }], { version: '3.4.10' });
+    expect(codes(turned, meets(turned, deployed(three)))).toEqual(['E_VERSION_AND_MORE']);
+  });
+
+  it('for a part of the machines', () => {
+    const part = { ...everything, hosts: new Set(['10.0.0.2']) };
+    expect(makePlan(newer, running, part).problems.map(one => one.code)).toEqual(['E_VERSION_PART']);
+  });
+
+  it('when an FE runs a newer release than the wanted one, and a BE an older one', () => {
+    const rows = rowsOf(running);
+    const mixed = {
+      ...running,
+      cluster: known({
+        ...rows,
+        frontends: rows.frontends.map((row, at) => (at === 0 ? { ...row, version: '3.5.1' } : row)),
+      }),
+    };
+    expect(codes(newer, mixed)).toEqual(['E_VERSION_MIXED']);
+  });
+});
+
+it('another image of the same release is no change of the version', () => {
+  const mirror = (image: string) => {
+    const base = cluster([{}, {}, {}]);
+    return {
+      ...base,
+      hosts: base.hosts.map(host => ({
+        ...host,
+        be: host.be.map(be => ({ ...be, image, digest: `${be.digest}${image}` })),
+      })),
+    };
+  };
+  const desired = mirror('mirror.example/be@sha256:00');
+  expect(
+    story(desired, meets(desired, deployed(three)))
+      .flat()
+      .filter(title => title.includes('fe on')),
+  ).toEqual([]);
+  expect(switched(meets(desired, deployed(three)), desired)).toEqual([]);
+});

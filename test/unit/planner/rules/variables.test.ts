@@ -1,0 +1,62 @@
+import { describe, expect, it } from 'vitest';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { exploreStates } from '#deploy/planner/prove/prove.ts';
+import { assumedWorld } from '#deploy/planner/review/assumed-world.ts';
+import { reviewChange } from '#deploy/planner/review/review.ts';
+import { updateRows } from '#deploy/planner/world/build-world.ts';
+import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
+import type { GlobalVariable, World } from '#deploy/planner/world/world.ts';
+import { plannedSteps } from '../plan/worlds.ts';
+import { side, three } from '../review/sides.ts';
+
+const declared = (variables: string) =>
+  side(
+    `cluster: analytics\nstarrocks: { version: 4.1.8 }\nmaster_host: ${three[0]}\nhosts: [${three}]\nvariables: { ${variables} }\n`,
+  );
+
+function headline(before: string, after: string): string {
+  const [base, head] = [declared(before), declared(after)];
+  return reviewChange({ base: base.json, baseFiles: base.files, head: head.json, headFiles: head.files }).headline;
+}
+
+function reasons(lines: string, found: Record<string, GlobalVariable>, old_variables: World['old_variables'] = {}) {
+  const { json } = declared(lines);
+  const world = updateRows({ ...assumedWorld(json, json), old_variables }, () => ({ variables: found }));
+  expect(exploreStates(json, world, FULL_DEPLOY, { faults: 1, limit: 10_000 }).story).toBeNull();
+  return plannedSteps(json, world, FULL_DEPLOY).map(({ reason }) => reason);
+}
+
+const set = (value: string): GlobalVariable => ({ value, isDefault: false });
+
+describe('global variables', () => {
+  it.each([
+    ['', 'query_timeout: 600', 'query_timeout 300 → 600'],
+    ['query_timeout: 600', 'query_timeout: 700, time_zone: UTC', 'query_timeout 600 → 700, time_zone = UTC'],
+    ['query_timeout: 600', '', 'query_timeout 600 → default'],
+  ])('in a pull request from { %s } to { %s } restart no node', (before, after, change) => {
+    expect(headline(before, after)).toBe(`sets ${change}; restarts no node`);
+  });
+
+  it('are in the plan that founds a cluster', () => {
+    const { json } = declared('query_timeout: 600');
+    const { waves } = makePlan(json, assumedWorld(null, json), FULL_DEPLOY);
+    expect(waves.map(({ title }) => title)).toContain('set global variables');
+  });
+
+  it('are as declared in the form in which StarRocks shows them', () => {
+    const lines = "enable_profile: on, sql_mode: 'pipes_as_concat,only_full_group_by', insert_max_filter_ratio: 1";
+    const found = {
+      enable_profile: set('true'),
+      sql_mode: set('ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT'),
+      insert_max_filter_ratio: set('1.0'),
+    };
+    expect(reasons(lines, found)).toEqual([]);
+  });
+
+  it('without a line lose only a value that cluster.yaml gave them', () => {
+    const old = { query_timeout: ['600', '300'] };
+    expect(reasons('', { query_timeout: set('600') }, old)).toEqual(['query_timeout 600 → default']);
+    expect(reasons('', { query_timeout: set('900') }, old)).toEqual([]);
+    expect(reasons('', { query_timeout: { value: '300', isDefault: true } }, old)).toEqual([]);
+  });
+});

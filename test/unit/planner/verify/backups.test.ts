@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { describeBackupAge, lateBackupDeviations, type ObservedBackup } from '#deploy/planner/verify/backups.ts';
+
+const now = new Date('2026-12-24T12:00:00Z');
+const backup = (hours: number, proven = false): ObservedBackup => ({
+  begun: new Date(now.getTime() - hours * 3_600_000),
+  proven,
+});
+const declared = { location: '', properties: {}, secrets: {}, every: '1d', prove: '1w', keep: 14 };
+
+const late = (...all: ObservedBackup[]) =>
+  lateBackupDeviations(declared, all, now).map(({ expected, found }) => `${expected}: ${found}`);
+
+test('the age of the last backup, and of the last proven one', () => {
+  expect([describeBackupAge([], now), describeBackupAge([backup(5)], now)]).toMatchSnapshot();
+  const text = describeBackupAge([backup(5), backup(72, true), backup(96, true)], now);
+  expect(text).toBe('The last backup is 5 h old, and the last proven one 3 days old.');
+});
+
+test('a backup may be half as old again as cluster.yaml wants, because it takes hours', () => {
+  expect(late(backup(36, true))).toEqual([]);
+  expect(late(backup(37, true))).toEqual(['a backup every 1d: the last one from 2026-12-22 23:00 UTC']);
+});
+
+test('the same holds for the last one that has proven itself', () => {
+  expect(late(backup(1), backup(252, true))).toEqual([]);
+  expect(late(backup(1), backup(253, true))).toEqual([
+    'a proven backup every 1w: the last one from 2026-12-13 23:00 UTC',
+  ]);
+  expect(late(backup(1))).toEqual(['a proven backup every 1w: none']);
+});
+
+test('no backup at all is told once', () => {
+  expect(late()).toEqual(['a backup every 1d: none']);
+});

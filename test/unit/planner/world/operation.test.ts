@@ -1,0 +1,65 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { stateKey } from '#deploy/planner/prove/state-key.ts';
+import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { FULL_DEPLOY, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import { operationOutcomes } from '#deploy/planner/world/operation.ts';
+import { unknown, type World } from '#deploy/planner/world/world.ts';
+import { becomes, cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
+
+describe('what a cluster does by itself', () => {
+  it('is not led by an observer, and observers are no majority', () => {
+    const desired = cluster([{}, { fe: 'observer' }, { fe: 'observer' }]);
+    const off = stopped(deployed(desired), '10.0.0.1', 'starrocks-fe');
+    expect(afterHeartbeats(desired, { ...off, cluster: unknown('nobody leads') }).cluster.known).toBe(false);
+  });
+
+  it('lets nodes that leave keep the release that they run', () => {
+    const now = cluster([{}, {}, {}], { version: '3.4.10' });
+    const { cluster: found } = afterHeartbeats(now, becomes(now, cluster([{}, {}, {}, {}])));
+    if (!found.known) throw new Error(found.reason);
+    const { frontends, backends } = found.value;
+    const versions = [...frontends, ...backends].filter(row => row.host === '10.0.0.4').map(row => row.version);
+    expect(versions).toEqual(['3.3.18', '3.3.18']);
+  });
+});
+
+describe('an operation', () => {
+  const three = cluster([{}, {}, {}]);
+  const next = cluster([{}, {}, {}], { version: '3.4.10' });
+  const reboot: RunRequest = { ...FULL_DEPLOY, intent: 'reboot' };
+  it.each<[string, ClusterJson, World, RunRequest]>([
+    ['in a bootstrap', three, emptyWorld(three), FULL_DEPLOY],
+    ['in an upgrade', next, becomes(next, three), FULL_DEPLOY],
+    ['when a machine leaves', three, becomes(three, cluster([{}, {}, {}, {}])), FULL_DEPLOY],
+    ['in a reboot', three, deployed(three), reboot],
+  ])('%s may be repeated after a broken connection: the second time changes nothing', (_, desired, world, request) => {
+    const key = (at: World) => stateKey(desired, { world: at, away: {} });
+    const changed = makePlan(desired, world, request).waves.flatMap(({ meets, steps }) => {
+      let at = meets;
+      return steps
+        .flatMap(step => step.operations)
+        .filter(operation => {
+          at = operationOutcomes(operation, desired, at).done;
+          // Another image of the metadata does no harm.
+          const isImage = operation.kind === 'sql' && operation.statement.kind === 'createImage';
+          return !isImage && key(at) !== key(operationOutcomes(operation, desired, at).done);
+        });
+    });
+    expect(changed).toEqual([]);
+  });
+});
+
+describe('a statement that is cut off', () => {
+  it('may have switched tablet balancing off on some FEs only', () => {
+    const three = cluster([{}, {}, {}]);
+    const world = deployed(three);
+    const [before] = Object.values(world.switches);
+    if (before === undefined) throw new Error('no FE has switches');
+    const switches = { ...before, tablet_sched_disable_balance: 'true' };
+    const { cutOff } = operationOutcomes({ kind: 'sql', statement: { kind: 'setSwitches', switches } }, three, world);
+    const off = cutOff.map(one => Object.values(one.switches).filter(it => it.tablet_sched_disable_balance === 'true'));
+    expect(off.map(all => all.length)).toEqual([0, 1, 2]);
+  });
+});

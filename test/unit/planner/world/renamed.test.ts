@@ -1,0 +1,101 @@
+import { describe, expect, it } from 'vitest';
+import type { Intent } from '#deploy/base/verbs.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import type { ClusterRows, World } from '#deploy/planner/world/world.ts';
+import { nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
+import { cluster, deployed, everything, stopped, withRows } from '../plan/worlds.ts';
+
+const desired = cluster([{}, {}, {}]);
+const healthy = deployed(desired);
+
+/** Somebody ran ALTER SYSTEM MODIFY … HOST, as StarRocks' page on host names says. */
+const called = (
+  world: World,
+  kind: 'frontends' | 'backends',
+  names: Readonly<Record<string, string>>,
+  change: Partial<ClusterRows> = {},
+): World =>
+  withRows(world, rows => ({
+    ...rows,
+    [kind]: rows[kind].map(row => ({ ...row, host: names[row.host] ?? row.host })),
+    ...change,
+  }));
+
+const refused = (
+  world: World,
+  wanted = desired,
+  intent: Intent = 'converge',
+  hosts: ReadonlySet<string> | null = null,
+) => {
+  const { waves, problems } = makePlan(wanted, world, { ...everything, intent, hosts });
+  return { waves, problems: problems.map(({ code, host, message, hint }) => ({ code, host, message, hint })) };
+};
+
+describe('a declared node that is registered by a name', () => {
+  it('is a BE that keeps its data: the plan says which one, and how to rename it back', () => {
+    expect(refused(called(healthy, 'backends', { '10.0.0.2': 'be2.example' }))).toEqual({
+      waves: [],
+      problems: [
+        {
+          code: 'E_RENAMED',
+          host: '10.0.0.2',
+          message: 'The BE of 10.0.0.2 is registered by a name, be2.example:9050.',
+          hint: expect.stringContaining('`ALTER SYSTEM MODIFY BACKEND HOST "be2.example" TO "10.0.0.2"`'),
+        },
+      ],
+    });
+  });
+
+  it('is found among several by what the leader’s machine knows, or else named with all that it may be', () => {
+    const names = { '10.0.0.2': 'be2.example', '10.0.0.3': 'be3.example' };
+    const unknown = refused(called(healthy, 'backends', names)).problems;
+    expect(unknown.map(one => one.message)).toEqual([
+      'A BE is registered by a name, be2.example:9050. It may be that of 10.0.0.2 or 10.0.0.3.',
+      'A BE is registered by a name, be3.example:9050. It may be that of 10.0.0.2 or 10.0.0.3.',
+    ]);
+    const looked = { names: { 'be2.example': '10.0.0.2', 'be3.example': '10.0.0.3' } };
+    const known = refused(called(healthy, 'backends', names, looked)).problems;
+    expect(known.map(({ host, hint }) => [host, / TO "([\d.]+)"/.exec(hint)?.[1]])).toEqual([
+      ['10.0.0.2', '10.0.0.2'],
+      ['10.0.0.3', '10.0.0.3'],
+    ]);
+  });
+
+  it('is none of ours if the name belongs to another machine', () => {
+    const world = called(healthy, 'backends', { '10.0.0.2': 'be9.example' }, { names: { 'be9.example': '10.0.0.9' } });
+    expect(refused(world).problems.map(one => one.code)).toEqual(['E_UNKNOWN_MEMBER']);
+  });
+
+  it('is an FE, which StarRocks renames only while it is stopped', () => {
+    const rename = 'ALTER SYSTEM MODIFY FRONTEND HOST "fe2.example" TO "10.0.0.2"';
+    const [alive] = refused(called(healthy, 'frontends', { '10.0.0.2': 'fe2.example' })).problems;
+    expect(alive?.code).toBe('E_RENAMED');
+    expect(alive?.hint).toMatch(/repair -- stop --hosts 10\.0\.0\.2 --service starrocks-fe .*MODIFY FRONTEND HOST/);
+    const still = called(stopped(healthy, '10.0.0.2', 'starrocks-fe'), 'frontends', { '10.0.0.2': 'fe2.example' });
+    expect(refused(still).problems[0]?.hint).toBe(
+      `Give it back the address that cluster.yaml has, \`${rename}\`, and deploy.`,
+    );
+  });
+
+  it('is a compute node, whose row goes only after the node has stopped', () => {
+    const wanted = cluster([{}, {}, { be: 0, cn: '' }], { default_replication_num: 2 });
+    const world = deployed(wanted);
+    const names = { '10.0.0.3': 'cn3.example' };
+    const [alive] = refused(called(world, 'backends', names), wanted).problems;
+    expect([alive?.code, alive?.hint]).toEqual(['E_RENAMED', expect.stringContaining('Stop it with `npm run repair')]);
+    expect(alive?.hint).not.toMatch(/drop/i);
+    const still = called(stopped(world, '10.0.0.3', 'starrocks-cn'), 'backends', names);
+    expect(refused(still, wanted).problems[0]?.hint).toContain('repair -- drop --hosts cn3.example');
+    const { waves } = refused(still, wanted, 'drop', new Set(['cn3.example']));
+    const [operation] = waves.flatMap(wave => wave.steps).flatMap(step => step.operations);
+    if (operation?.kind !== 'sql' || operation.statement.kind !== 'dropComputeNode')
+      throw new Error('it is a statement about a node');
+    expect(nodeStatementText(operation.statement)).toBe('ALTER SYSTEM DROP COMPUTE NODE "cn3.example:9052"');
+  });
+
+  it.each(['register', 'drop'] as const)('is left alone by `%s`', intent => {
+    const world = called(healthy, 'backends', { '10.0.0.2': 'be2.example' });
+    const { waves, problems } = refused(world, desired, intent);
+    expect([waves, problems.map(one => one.code)]).toEqual([[], ['E_RENAMED']]);
+  });
+});

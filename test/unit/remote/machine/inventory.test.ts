@@ -1,0 +1,141 @@
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { inventoryCommand, parseInventory } from '#deploy/remote/machine/inventory.ts';
+import type { MachineInventory } from '#deploy/remote/machine/machine-seen.ts';
+
+const ID = 'ab'.repeat(32);
+
+let folder: string;
+let running: ChildProcess[];
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-inventory-'));
+  running = [];
+});
+afterEach(() => {
+  for (const child of running) child.kill('SIGKILL');
+  rmSync(folder, { recursive: true, force: true });
+});
+
+/** Starts a process that looks like StarRocks, with a conf. @returns its pid */
+function start(kind: 'fe' | 'be', conf: string): number {
+  const home = join(folder, kind);
+  mkdirSync(join(home, 'conf'), { recursive: true });
+  mkdirSync(join(home, 'meta'), { recursive: true });
+  writeFileSync(join(home, 'conf', `${kind}.conf`), conf);
+  const child = spawn('sleep', ['60'], { env: { ...process.env, STARROCKS_HOME: home, TZ: 'Asia/Tokyo' } });
+  running.push(child);
+  return child.pid ?? 0;
+}
+
+/** A docker that knows one container of StarRocks, and one that has nothing to do with it. */
+function docker(pid: number): void {
+  const listed = [
+    { ID, Names: 'sr', Image: 'registry.example.com/starrocks/fe-ubuntu:3.5.7', Command: '"bash"' },
+    { ID: 'cd'.repeat(32), Names: 'web', Image: 'nginx', Command: '"nginx"' },
+  ];
+  const inspected = [
+    {
+      Id: ID,
+      Image: 'sha256:fe',
+      Name: '/sr',
+      State: { Status: 'running', Pid: pid },
+      Config: {
+        Image: 'registry.example.com/starrocks/fe-ubuntu:3.5.7',
+        Env: ['TZ=Asia/Tokyo', 'JAVA_HOME=/java', 'LANG=C'],
+      },
+      HostConfig: { NetworkMode: 'host', ExtraHosts: ['hive-1:10.0.0.7'] },
+      Mounts: [{ Source: '/data/fe', Destination: '/data/fe' }],
+    },
+  ];
+  writeFileSync(join(folder, 'listed'), listed.map(one => `${JSON.stringify(one)}\n`).join(''));
+  writeFileSync(join(folder, 'inspected'), JSON.stringify(inspected, null, 4));
+  program(
+    'docker',
+    `case "$*" in
+      'ps -a'*) cat ${folder}/listed ;;
+      "inspect ${ID}") cat ${folder}/inspected ;;
+      'image inspect --format '*' sha256:fe') echo 'sha256:fe ["JAVA_HOME=/java","LANG=en"]' ;;
+    esac`,
+  );
+}
+
+/** Puts a program before those of the machine. */
+function program(name: string, script: string): void {
+  writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`);
+  chmodSync(join(folder, name), 0o755);
+}
+
+const real = (name: string): string => execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
+
+function look(): MachineInventory | null {
+  const env = { ...process.env, PATH: `${folder}:${process.env['PATH']}` };
+  return parseInventory(
+    '127.0.0.1',
+    execFileSync('sh', ['-c', inventoryCommand('127.0.0.1')], { encoding: 'utf8', env }),
+  );
+}
+
+const own = (seen: MachineInventory | null) => seen?.nodes.filter(({ home }) => home.startsWith(folder));
+
+test('an FE in a container is found below the shell that started it, whatever its name', () => {
+  docker(start('fe', 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n'));
+  const seen = look();
+  expect(own(seen)).toEqual([
+    {
+      kind: 'fe',
+      home: join(folder, 'fe'),
+      container: {
+        name: 'sr',
+        image: 'registry.example.com/starrocks/fe-ubuntu:3.5.7',
+        network: 'host',
+        mounts: { '/data/fe': '/data/fe' },
+        // The image has another LANG.
+        env: { TZ: 'Asia/Tokyo', LANG: 'C' },
+        extra_hosts: [['hive-1', '10.0.0.7']],
+      },
+      unit: expect.any(String),
+      conf: 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n',
+      env: expect.objectContaining({ TZ: 'Asia/Tokyo' }),
+      limits: { nofile: expect.stringMatching(/^\d+$/), nproc: expect.any(String) },
+      user: `${process.getuid?.()}:${process.getgid?.()}`,
+      cpuset: '',
+      memory_nodes: '',
+      meta: { path: join(folder, 'fe', 'meta'), free: expect.any(Number), total: expect.any(Number) },
+    },
+  ]);
+  expect(seen?.facts['cpus']).toMatch(/^\d+$/);
+});
+
+test('a BE without a container is found by its program', () => {
+  // A process with the name of a BE would look like a stranger to other tests on this machine.
+  const pid = start('be', 'mem_limit = 50%\n');
+  program('grep', `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`);
+  expect(own(look())).toMatchObject([{ kind: 'be', container: null, conf: 'mem_limit = 50%\n', meta: null }]);
+});
+
+test('a process in a container is no BE without one, whatever cgroup-parent the machine has', () => {
+  const pid = start('be', 'mem_limit = 50%\n');
+  program('grep', `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`);
+  program('tr', `[ "$1" != '\\n' ] || { echo 0::/databases/${ID}; exit; }\nexec ${real('tr')} "$@"`);
+  expect(own(look())).toEqual([]);
+});
+
+test('a container of podman is found, which writes its JSON in another form', () => {
+  docker(start('fe', ''));
+  const [inspected, listed] = ['inspected', 'listed'].map(name => readFileSync(join(folder, name), 'utf8'));
+  writeFileSync(join(folder, 'inspected'), inspected?.replace('sha256:fe', 'fe') ?? '');
+  writeFileSync(join(folder, 'listed'), listed?.replaceAll('"ID"', '"Id"').replace('"sr"', '["sr"]') ?? '');
+  const asked = `'image inspect --format '*' fe') echo 'fe ["JAVA_HOME=/java","LANG=C"]' ;;`;
+  writeFileSync(join(folder, 'docker'), readFileSync(join(folder, 'docker'), 'utf8').replace('esac', `${asked}\nesac`));
+  expect(own(look())).toMatchObject([{ kind: 'fe', container: { name: 'sr', env: { TZ: 'Asia/Tokyo' } } }]);
+});
+
+test('an answer that was cut off is none', () => {
+  const whole = execFileSync('sh', ['-c', inventoryCommand('127.0.0.1')], { encoding: 'utf8' });
+  expect(parseInventory('127.0.0.1', whole)).not.toBeNull();
+  expect(parseInventory('127.0.0.1', whole.slice(0, whole.lastIndexOf('end')))).toBeNull();
+});

@@ -1,0 +1,52 @@
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { machineOperations } from '#deploy/planner/world/machine-operations.ts';
+import { FULL_SESSION_SOURCE } from '#deploy/remote/machine/session.ts';
+import { usual } from './usual-commands.ts';
+
+const program = 'shellcheck';
+const installed = spawnSync(program, ['--version']).status === 0;
+const scripts = (folder: string): string[] =>
+  readdirSync(folder, { recursive: true, encoding: 'utf8' }).flatMap(name =>
+    name.endsWith('.sh') ? [`${folder}/${name}`] : [],
+  );
+const onHosts = scripts('.github/actions/deploy/src');
+const inContainers = scripts('compiler/scripts');
+
+it('are found', () => {
+  expect([onHosts, inContainers].filter(all => all.length === 0)).toEqual([]);
+});
+
+it('hold a function for each operation on a machine', () => {
+  const functions = [...FULL_SESSION_SOURCE.matchAll(/^do_(\w+)\(\)/gm)].map(([, name]) => name);
+  // remote/starrocks/storage-check.ts carries this one out.
+  const kinds = Object.keys(machineOperations).filter(kind => kind !== 'tryVolume');
+  expect(functions.sort()).toEqual([...kinds, 'logs', 'record', 'writeBackups'].sort());
+});
+
+describe.skipIf(!installed && process.env['LAB'] !== 'required')(
+  'the scripts of hosts and containers (by shellcheck)',
+  () => {
+    const isPart = (file: string) => FULL_SESSION_SOURCE.includes(readFileSync(file, 'utf8'));
+    it.each([
+      ...onHosts.filter(file => !isPart(file)).map(file => ['dash', file, readFileSync(file)] as const),
+      ['dash', 'a whole session', Buffer.from(FULL_SESSION_SOURCE)] as const,
+      ...inContainers.map(file => ['bash', file, readFileSync(file)] as const),
+    ])('are sound %s: %s', (shell, _, input) => {
+      const { stdout, status } = spawnSync(program, [`--shell=${shell}`, '-'], { encoding: 'utf8', input });
+      expect(stdout).toBe('');
+      expect(status).toBe(0);
+    });
+  },
+);
+
+it.each(onHosts)('%s holds no here-document', file => {
+  // bash before 5.1 writes each of them to a file: on a full disk it would read nothing, and go on.
+  expect(readFileSync(file, 'utf8')).not.toContain('<<');
+});
+
+it.each(Object.keys(usual))('the manual says that a machine needs %s', name => {
+  const page = readFileSync('.github/actions/deploy/docs/prepare-machines.md', 'utf8').replace(/\s+/g, ' ');
+  expect(/A deploy also uses programs .*?\./.exec(page)?.[0]).toContain(name);
+});

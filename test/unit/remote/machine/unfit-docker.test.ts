@@ -1,0 +1,50 @@
+import { describe, expect, it } from 'vitest';
+import { whyDockerIsUnfit } from '#deploy/remote/machine/unfit-docker.ts';
+import { cluster } from '../../planner/plan/worlds.ts';
+
+const [host] = cluster([{}]).hosts;
+if (host === undefined) throw new Error('there is a host');
+
+const at = (folder: string) => JSON.parse(JSON.stringify(host).replaceAll('/opt/starrocks-ha', folder)) as typeof host;
+const snap = {
+  info: '/var/snap/docker/common/var-lib-docker\n',
+  hostname: 'db-1',
+  endpoint: 'unix:///var/run/docker.sock',
+  proven: false,
+};
+
+describe('Docker from Ubuntu’s snap', () => {
+  it('is fit where it can see every folder', () => {
+    expect(whyDockerIsUnfit(at('/home/starrocks'), snap)).toBeNull();
+    expect(whyDockerIsUnfit(at('/opt/starrocks-ha'), snap)?.reason).toContain('cannot see /opt/starrocks-ha');
+  });
+
+  it('is unfit if the data alone is elsewhere', () => {
+    const moved = at('/home/starrocks');
+    const be = moved.be.map(one => ({
+      ...one,
+      folders: one.folders.map(folder => (folder.use === 'storage' ? { ...folder, host: '/data1/be' } : folder)),
+    }));
+    expect(whyDockerIsUnfit({ ...moved, be }, snap)?.reason).toContain('cannot see /data1/be');
+  });
+});
+
+it('Docker that is like most others is fit, and so is one that says nothing', () => {
+  const info =
+    '/var/lib/docker\nname db-1\nsystem Ubuntu 24.04.3 LTS\n["name=apparmor","name=seccomp,profile=builtin","name=cgroupns"]';
+  expect(
+    whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', proven: false }),
+  ).toBeNull();
+  expect(
+    whyDockerIsUnfit(host, { info: '', hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', proven: false }),
+  ).toBeNull();
+});
+
+it.each([
+  ['tcp://10.0.0.9:2375', 'db-9', 'the command docker reaches the Docker of another machine, db-9'],
+  ['tcp://10.0.0.1:2375', 'db-1', undefined],
+  ['unix:///var/run/docker.sock', 'name-before-a-change', undefined],
+])('Docker at %s, which calls its machine %s', (endpoint, name, reason) => {
+  const info = `/var/lib/docker\nname ${name}\nsystem Debian\n[]`;
+  expect(whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint, proven: true })?.reason).toBe(reason);
+});

@@ -1,0 +1,56 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { findDowngradeBlockers } from '#deploy/remote/repository/earlier-settings.ts';
+import { cluster, deployed } from '../../planner/plan/worlds.ts';
+import { gitIn } from './git-in.ts';
+
+const NAME = 'enable_binary_plain_delta_offset';
+let folder: string;
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-one-way-'));
+  mkdirSync(join(folder, 'generated/hosts/10.0.0.1'), { recursive: true });
+  git('init', '-q', '-b', 'main');
+  commit(`${NAME} = false`);
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+const git = (...args: string[]) => gitIn(folder, ...args);
+
+function commit(line: string): void {
+  writeFileSync(join(folder, 'generated/hosts/10.0.0.1/be.conf'), `sys_log_level = INFO\n${line}\n`);
+  git('add', '-A');
+  git('commit', '-q', '--no-gpg-sign', '-m', 'another be.conf');
+}
+
+const asked: (readonly string[])[] = [];
+async function found(from: string, to: string, value = 'false'): Promise<readonly string[]> {
+  asked.length = 0;
+  const [before, after] = [from, to].map(version => cluster([{}], { version }));
+  if (before === undefined || after === undefined) throw new Error('two releases');
+  return findDowngradeBlockers(join(folder, 'generated'), after, deployed(before), async names => {
+    asked.push(names);
+    return names.map(name => [name, value]);
+  });
+}
+
+it('finds a setting that is on, or once was', async () => {
+  expect(await found('4.2.0', '4.1.9')).toEqual([]);
+  // A BE prints true as 1.
+  for (const on of ['true', '1']) expect(await found('4.2.0', '4.1.9', on)).toEqual([NAME]);
+  commit(`${NAME} = true`);
+  commit('');
+  expect(await found('4.2.0', '4.1.9')).toEqual([NAME]);
+});
+
+it('asks nobody unless the cluster goes back to a series that cannot read the data', async () => {
+  commit(`${NAME} = true`);
+  for (const [from, to] of [
+    ['4.1.8', '4.2.0'],
+    ['4.2.1', '4.2.0'],
+    ['4.1.8', '4.0.16'],
+  ] as const)
+    expect([await found(from, to), asked]).toEqual([[], []]);
+});

@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest';
+import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
+import { readGlobalVariables, setGlobalVariables } from '#deploy/remote/starrocks/global-variables.ts';
+import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+import { problemOf } from '../../problem-of.ts';
+
+const DEFAULTS: Readonly<Record<string, string>> = {
+  query_timeout: '300',
+  time_zone: 'Etc/UTC',
+  enable_adaptive_sink_dop: 'false',
+};
+
+/** A new cluster. It refuses the time zone `utc`, and shows `+8:00` with two digits. */
+function cluster(): { readonly sql: SqlConnection; readonly values: Record<string, string> } {
+  const values: Record<string, string> = { ...DEFAULTS, enable_adaptive_sink_dop: 'true' };
+  const query = async (statement: string) => {
+    const [, name, value] = /^SET GLOBAL `(\w+)` = (?:'(.*)'|DEFAULT)$/.exec(statement) ?? [];
+    if (value === 'utc') throw new SqlFailure('refused', "Unknown or incorrect time zone: 'utc'.");
+    if (name !== undefined) values[name] = value?.replace('+8', '+08') ?? DEFAULTS[name] ?? '';
+    return Object.entries(values).map(([Variable_name, Value]) => ({
+      Variable_name,
+      Value,
+      Default_value: DEFAULTS[Variable_name] ?? '',
+    }));
+  };
+  return { sql: { query, close: () => undefined }, values };
+}
+
+test.each([
+  [{ time_zone: 'utc' }, "refuses time_zone = utc: Unknown or incorrect time zone: 'utc'.", 'Write another value'],
+  [{ time_zone: '+8:00' }, 'shows time_zone = +8:00 as +08:00', 'Write `time_zone: "+08:00"`'],
+  [{ timezone: 'UTC' }, 'shows no variable timezone', 'Did you mean `time_zone`?'],
+])('%o changes no variable', async (wrong, message, hint) => {
+  const { sql, values } = cluster();
+  const problem = await problemOf(
+    setGlobalVariables(sql, { kind: 'setVariables', values: { query_timeout: '600', ...wrong } }),
+  );
+  expect(problem).toMatchObject({
+    code: 'E_VARIABLE',
+    message: expect.stringContaining(message),
+    hint: expect.stringContaining(hint),
+  });
+  expect(values).toEqual(cluster().values);
+});
+
+test('the default is the value of a new cluster, also where StarRocks names another one', async () => {
+  const { sql, values } = cluster();
+  await setGlobalVariables(sql, {
+    kind: 'setVariables',
+    values: { enable_adaptive_sink_dop: 'false', query_timeout: '600' },
+  });
+  expect((await readGlobalVariables(sql)).get('enable_adaptive_sink_dop')).toEqual({
+    value: 'false',
+    isDefault: false,
+  });
+  await setGlobalVariables(sql, {
+    kind: 'setVariables',
+    values: { enable_adaptive_sink_dop: null, query_timeout: null },
+  });
+  expect(values).toEqual(cluster().values);
+});

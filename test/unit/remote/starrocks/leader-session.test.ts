@@ -1,0 +1,117 @@
+import { once } from 'node:events';
+import type { Duplex } from 'node:stream';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { StatementResult } from '#deploy/remote/starrocks/client.ts';
+import { LeaderSession } from '#deploy/remote/starrocks/leader-session.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import { dial, type FakeFe, fakeFe, type Answer as Reply } from './fake-fe.ts';
+
+const FES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+let fes: Map<string, FakeFe>;
+let leader: string;
+let said: string[];
+/** The way to an FE that was opened last. */
+let stream: Duplex;
+let session: LeaderSession;
+/** What the FEs answer to all else. */
+let reply: (sql: string) => Reply;
+
+const row = (host: string): SqlRow => ({
+  Name: host,
+  IP: host,
+  EditLogPort: '9010',
+  HttpPort: '8030',
+  QueryPort: '9030',
+  RpcPort: '9020',
+  Role: host === leader ? 'LEADER' : 'FOLLOWER',
+  ClusterId: '1',
+  Join: 'true',
+  Alive: 'true',
+  ReplayedJournalId: '1',
+  LastHeartbeat: '2026-12-24 10:00:00',
+  ErrMsg: '',
+  StartTime: 'NULL',
+  Version: '4.1.8',
+});
+
+function answer(sql: string): Reply {
+  if (sql === 'SHOW FRONTENDS') return FES.map(row);
+  if (/^SHOW (BACKENDS|COMPUTE NODES|PROC)/.test(sql)) return [];
+  return reply(sql);
+}
+
+const fe = (address: string): FakeFe => {
+  const found = fes.get(address);
+  if (found === undefined) throw new Error(address);
+  return found;
+};
+const all = async ({ rows }: StatementResult): Promise<unknown[]> => {
+  const found: unknown[] = [];
+  for await (const one of rows) found.push(one);
+  return found;
+};
+
+beforeEach(async () => {
+  [leader, said, reply] = ['10.0.0.1', [], () => 'ok'];
+  fes = new Map(await Promise.all(FES.map(async address => [address, await fakeFe(answer)] as const)));
+  session = new LeaderSession({
+    user: 'root',
+    password: 'secret',
+    timeoutMs: 5000,
+    patienceMs: 10_000,
+    takesAny: false,
+    say: text => said.push(text),
+    ways: {
+      addresses: FES,
+      query_port: 9030,
+      to: async address => ({ address, clock_skew_ms: 0, forward: async host => (stream = await dial(fe(host).port)) }),
+    },
+  });
+  for (const one of fes.values()) one.password = 'secret';
+});
+afterEach(async () => {
+  session.close();
+  await Promise.all([...fes.values()].map(one => one.close()));
+});
+
+describe('a session on the leader', () => {
+  it('gives values as they are, in their order, with NULL and names that come twice', async () => {
+    reply = () => ({ columns: ['a', 'a'], sent: [['1', 'NULL']] });
+    const found = await session.run('SELECT 1, "NULL"');
+    expect([found.columns, await all(found)]).toEqual([['a', 'a'], [['1', 'NULL']]]);
+    expect([session.address, fe('10.0.0.2').statements.includes('SELECT 1, "NULL"')]).toEqual(['10.0.0.1', false]);
+    reply = () => 'ok';
+    expect(await session.run('DROP TABLE t')).toMatchObject({ columns: null, affected: 0 });
+  });
+
+  it('says an error in the words of StarRocks, and goes on', async () => {
+    reply = sql => (sql.startsWith('SELECT 1 FROM') ? { error: 'Unknown table', code: 5502 } : 'ok');
+    await expect(session.run('SELECT 1 FROM t')).rejects.toThrow(/^ERROR 5502 \(\w+\): Unknown table$/);
+    reply = () => 'ok';
+    expect(await session.run('USE d')).toMatchObject({ columns: null });
+  });
+
+  it('finds the next leader, with the settings of the session, though the others notice late', async () => {
+    await session.run('USE d');
+    await session.run('SET GLOBAL x = 1');
+    const noticed = once(stream, 'close');
+    await fe('10.0.0.1').close();
+    await noticed;
+    setTimeout(() => {
+      leader = '10.0.0.3';
+    }, 1500);
+    await session.run('INSERT INTO t VALUES (1)');
+    expect(session.address).toBe('10.0.0.3');
+    expect(fe('10.0.0.3').statements.slice(-2)).toEqual(['USE d', 'INSERT INTO t VALUES (1)']);
+    expect(said).toEqual([expect.stringContaining('No FE leads now.'), 'Connected again, to 10.0.0.3.']);
+  });
+
+  it('ends a statement at the FE that runs it, and the session only if that does not help', async () => {
+    reply = sql => (sql.startsWith('SELECT') ? 'hang' : 'ok');
+    const running = session.run('SELECT sleep(100)').catch((error: Error) => error.message);
+    await expect.poll(() => fe('10.0.0.1').statements).toContain('SELECT sleep(100)');
+    await session.cancel(running);
+    expect(await running).toContain('The connection to the FE ended');
+    expect(fe('10.0.0.1').statements.at(-1)).toMatch(/^KILL QUERY \d+$/);
+  }, 20_000);
+});

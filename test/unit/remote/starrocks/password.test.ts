@@ -1,0 +1,75 @@
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { logInToFe, setPassword } from '#deploy/remote/starrocks/login.ts';
+import { type FakeFe, fakeFe } from './fake-fe.ts';
+
+let fe: FakeFe;
+beforeEach(async () => {
+  fe = await fakeFe();
+});
+afterEach(() => fe.close());
+
+const access = (password: string | null) => ({ connect: fe.connect, user: 'root', password, timeoutMs: 5000 });
+
+test('the wanted password is tried first', async () => {
+  fe.password = 'right';
+  const { sql, root_open } = await logInToFe(access('right'));
+  expect(root_open).toBe(false);
+  sql.close();
+});
+
+test('root without a password is let in and told to be open', async () => {
+  const { sql, root_open } = await logInToFe(access('wanted'));
+  expect(root_open).toBe(true);
+  sql.close();
+});
+
+test('no password wanted and none set is no open root', async () => {
+  const { sql, root_open } = await logInToFe(access(''));
+  expect(root_open).toBe(false);
+  sql.close();
+});
+
+test.each([
+  ['with the same password', 'wanted', false],
+  ['without one on a new cluster', '', true],
+])('root logs in %s while the user for deploys does not exist', async (_, password, root_open) => {
+  Object.assign(fe, { password, missing: 'starrocks_ha' });
+  const { sql, ...told } = await logInToFe({ ...access('wanted'), user: 'starrocks_ha' });
+  expect(told).toEqual({ root_open, user_missing: true });
+  sql.close();
+  fe.missing = '';
+  fe.password = 'wanted';
+  const own = await logInToFe({ ...access('wanted'), user: 'starrocks_ha' });
+  expect(own.user_missing).toBe(false);
+  own.sql.close();
+});
+
+test('another password than the wanted one is an error that names no password', async () => {
+  fe.password = 'another';
+  await expect(logInToFe(access('wanted'))).rejects.toMatchObject({
+    problem: { code: 'E_PASSWORD_WRONG', message: expect.not.stringContaining('wanted') },
+  });
+});
+
+test('a password where none was given is an error that says where to give it', async () => {
+  fe.password = 'another';
+  await expect(logInToFe(access(null))).rejects.toMatchObject({
+    problem: { code: 'E_PASSWORD_MISSING', hint: expect.stringContaining('starrocks.password') },
+  });
+});
+
+test('an FE is sent the hash of the new password, as an FE of 4.0 or later logs the statement', async () => {
+  const { sql } = await logInToFe(access('123456'));
+  await setPassword(sql, '123456');
+  expect(fe.statements).toEqual(["SET PASSWORD = '*6BB4837EB74329105EE4568DDA7DC67ED2CA2AD9'"]);
+  sql.close();
+});
+
+test('an error that quotes the statement shows neither the password nor its hash', async () => {
+  fe.answer = sql => ({ error: `No viable statement for input '${sql}'` });
+  const { sql } = await logInToFe(access('123456'));
+  const error = await setPassword(sql, '123456').catch((reason: unknown) => reason);
+  expect(String(error)).toContain("No viable statement for input 'SET PASSWORD = '***''");
+  expect(JSON.stringify(error)).not.toMatch(/123456|6BB4837E/);
+  sql.close();
+});

@@ -1,0 +1,61 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import { observeScarceTablets } from '#deploy/remote/starrocks/table-replicas.ts';
+import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
+
+let fe: FakeFe;
+let answers: Record<string, Answer>;
+beforeEach(async () => {
+  fe = await fakeFe(sql => answers[sql] ?? 'ok');
+  answers = {
+    "SHOW PROC '/dbs'": [
+      { DbId: '10', DbName: 'shop' },
+      { DbId: '20', DbName: 'empty' },
+    ],
+    "SHOW PROC '/dbs/10'": [
+      { TableId: '11', TableName: 'orders', Type: 'OLAP' },
+      { TableId: '12', TableName: 'orders_by_day', Type: 'MATERIALIZED_VIEW' },
+    ],
+    "SHOW PROC '/dbs/10/11/partitions'": [partition('new', 3), partition('old', 2)],
+    [status('new')]: replicas('1 OK', '2 OK'),
+    [status('old')]: replicas('1 OK', '2 OK'),
+  };
+});
+afterEach(() => fe.close());
+
+const partition = (name: string, count: number): SqlRow => ({ PartitionName: name, ReplicationNum: String(count) });
+const status = (name: string): string =>
+  `ADMIN SHOW REPLICA STATUS FROM \`shop\`.\`orders\` PARTITION (\`${name}\`) WHERE STATUS != "MISSING"`;
+const replicas = (...all: readonly string[]): SqlRow[] =>
+  all.map(one => ({ TabletId: '7', BackendId: one.slice(0, 1), Status: one.slice(2) }));
+
+const ask = { address: '127.0.0.1', clock_skew_ms: 0, forward: () => fe.connect() };
+const observe = () =>
+  observeScarceTablets(ask, ['1', '3'], { query_port: 9030, user: 'root', password: null, timeoutMs: 3000 });
+
+it('counts a missing replica by what its partition should have', async () => {
+  // Of three replicas, one is missing: without BE 1, only one is left. The old partition wants only two.
+  expect(await observe()).toEqual({ 1: 1, 3: 0 });
+});
+
+it('goes on when somebody drops a table meanwhile', async () => {
+  answers["SHOW PROC '/dbs/20'"] = [{ TableId: '21', TableName: 'gone', Type: 'OLAP' }];
+  answers["SHOW PROC '/dbs/20/21/partitions'"] = {
+    error:
+      'Getting analyzing error. Detail message: Unknown proc node path: /dbs/20/21/partitions. msg: unknown table id or name "21".',
+  };
+  expect(await observe()).toEqual({ 1: 1, 3: 0 });
+  answers["SHOW PROC '/dbs/20/21/partitions'"] = { error: 'Unexpected exception: null' };
+  expect(await observe()).toEqual({});
+});
+
+it('says nothing rather than something wrong if StarRocks sends rows with fewer values', async () => {
+  answers[status('new')] = {
+    columns: ['TabletId', 'BackendId', 'Status'],
+    sent: [
+      ['7', '-1'],
+      ['7', '1', 'OK'],
+    ],
+  };
+  expect(await observe()).toEqual({});
+});

@@ -1,0 +1,71 @@
+import { createServer, type Server } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { checkStorage } from '#deploy/remote/starrocks/storage-check.ts';
+import type { VolumeSettings } from '#deploy/remote/starrocks/storage-volume.ts';
+
+let server: Server;
+let port: number;
+const requests: string[] = [];
+const reached: string[] = [];
+
+/** An object storage without TLS. */
+beforeAll(async () => {
+  server = createServer((request, response) => {
+    requests.push(`${request.method} ${request.headers.host} ${request.url?.replace(/[0-9a-f]{12}$/, '*')}`);
+    response.end();
+  });
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve));
+  ({ port } = server.address() as AddressInfo);
+});
+afterAll(() => server.close());
+
+/** Every name leads to the server. */
+const ask = {
+  address: '10.0.0.1',
+  clock_skew_ms: 0,
+  forward: async (host: string, to: number) => {
+    reached.push(`${host}:${to}`);
+    return connect(port, '127.0.0.1');
+  },
+};
+
+async function asked(properties: Readonly<Record<string, string>>, location = 's3://lake/a'): Promise<string> {
+  [requests.length, reached.length] = [0, 0];
+  const secrets = location.startsWith('s3') ? { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' } : {};
+  const settings: VolumeSettings = { location, properties, secrets };
+  const outcome = await checkStorage(ask, settings, { key: 'shared_data', timeoutMs: 2000 }).then(
+    () => 'ok',
+    error => `${error.message} ${error.problem.hint}`,
+  );
+  return `${reached[0]} ${outcome}`;
+}
+
+it.each([
+  ['minio:9000', {}, 'minio:9000'],
+  ['10.0.0.9:9000', {}, '10.0.0.9:9000'],
+  ['minio', { 'aws.s3.enable_ssl': 'false' }, 'minio:80'],
+  ['http://minio:9000/', {}, 'minio:9000'],
+  ['HTTP://minio:9000', { 'aws.s3.enable_ssl': 'true' }, 'minio:9000'],
+])('asks %s by HTTP, as StarRocks does', async (endpoint, more, place) => {
+  expect(await asked({ 'aws.s3.endpoint': endpoint, ...more })).toBe(`${place} ok`);
+  const object = `${place.replace(/:80$/, '')} /lake/a/.starrocks-ha-*`;
+  expect(requests).toEqual([`PUT ${object}`, `GET ${object}`, `DELETE ${object}`]);
+});
+
+it.each([
+  ['AWS', {}, 's3.us-east-1.amazonaws.com:443'],
+  ['an endpoint that says so', { 'aws.s3.endpoint': 'https://minio:9000' }, 'minio:9000'],
+  ['an endpoint with `enable_ssl`', { 'aws.s3.endpoint': 'minio:9000', 'aws.s3.enable_ssl': 'true' }, 'minio:9000'],
+])('asks %s by HTTPS', async (_name, properties, place) => {
+  expect(await asked(properties)).toMatch(new RegExp(`^${place} 10.0.0.1 cannot reach the object storage at https://`));
+  expect(requests).toEqual([]);
+});
+
+it.each([
+  ['azblob://lake/a', { 'azure.blob.endpoint': 'acme.blob.core.windows.net' }, 'acme.blob.core.windows.net:443'],
+  ['gs://lake/a', {}, 'storage.googleapis.com:443'],
+  ['hdfs://name-1:8020/a', {}, 'name-1:8020'],
+])('connects to the service of %s', async (location, properties, place) => {
+  expect(await asked(properties, location)).toBe(`${place} ok`);
+});

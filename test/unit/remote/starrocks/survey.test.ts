@@ -1,0 +1,222 @@
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+import { SURVEY_LIMITS, surveyCluster } from '#deploy/remote/starrocks/survey.ts';
+import type { SurveyLimits } from '#deploy/remote/starrocks/survey-types.ts';
+import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
+import { transcript } from './transcript.ts';
+
+let fe: FakeFe;
+let other: FakeFe;
+
+beforeEach(async () => {
+  other = await fakeFe(sql => (sql.startsWith('ADMIN') ? config({ qe_max_connection: '1024' }) : 'ok'));
+  fe = await fakeFe(sql => answers.find(([text]) => sql.startsWith(text))?.[1] ?? 'ok');
+  const [row = {}] = transcript('3.5/show-frontends.tsv');
+  const frontends = [
+    { ...row, IP: '127.0.0.1', QueryPort: String(fe.port), Role: 'LEADER', Alive: 'true' },
+    { ...row, IP: 'localhost', QueryPort: String(other.port), Role: 'FOLLOWER', Alive: 'true' },
+  ];
+  answers = [
+    ['SHOW FRONTENDS', frontends],
+    ["SHOW PROC '/frontends'", frontends.map(one => ({ ...one, Role: 'FOLLOWER' }))],
+    ['SHOW BACKENDS', transcript('3.5/show-backends.tsv')],
+    ["SHOW PROC '/backends'", transcript('3.5/show-backends.tsv')],
+    [
+      "SHOW PROC '/backends/",
+      [{ RootPath: '/d1', State: 'ONLINE', TotalUsedPct: '77.60 %', AvailCapacity: '56.439 GB' }],
+    ],
+    ["SHOW PROC '/statistic'", [{ DbId: 'Total', TabletNum: '7', ReplicaNum: '21', UnhealthyTabletNum: '0' }]],
+    ['ADMIN SHOW', config({ run_mode: 'shared_nothing', qe_max_connection: '4096' })],
+    ['SELECT TABLE_SCHEMA', [1, 2, 1].map((count, at) => thin(`t${at}`, count))],
+    [
+      'SELECT BE_ID',
+      [
+        setting('mem_limit', '50%', '90%'),
+        setting('datacache_skip_read_factor', '1', '1.0'),
+        setting('sys_log_dir', '/opt/starrocks/be/log', '${STARROCKS_HOME}/log'),
+      ],
+    ],
+  ];
+});
+afterEach(async () => {
+  await Promise.all([fe.close(), other.close()]);
+});
+
+let answers: [text: string, answer: Answer][] = [];
+const config = (values: Record<string, string>): SqlRow[] =>
+  Object.entries(values).map(([Key, Value]) => ({ Key, AliasNames: '[]', Value, Type: 'String' }));
+const thin = (name: string, count: number): SqlRow => ({
+  TABLE_SCHEMA: 'shop',
+  TABLE_NAME: name,
+  REPLICAS: String(count),
+});
+const setting = (NAME: string, VALUE: string, byDefault: string): SqlRow => ({
+  BE_ID: '10002',
+  NAME,
+  VALUE,
+  DEFAULT: byDefault,
+});
+
+const answer = (text: string, changed: Answer): void => {
+  answers = [[text, changed], ...answers];
+};
+
+const survey = (limits: Partial<SurveyLimits> = {}, password: string | null = null, user = 'root') =>
+  surveyCluster({ host: '127.0.0.1', query_port: fe.port, user, password }, { ...SURVEY_LIMITS, ...limits });
+
+test('one FE tells the members, tables, disks and settings; the others tell their own settings', async () => {
+  const seen = await survey();
+  expect([seen.led, seen.open, seen.frontends.length, seen.backends.length]).toEqual([true, true, 2, 1]);
+  expect(seen.tablets).toEqual({ known: true, value: { total: 7, unhealthy: 0 } });
+  expect(seen.thin_tables).toEqual({
+    known: true,
+    value: { one_replica: ['shop.t0', 'shop.t2'], two_replicas: ['shop.t1'], cut: false },
+  });
+  expect(seen.be_settings).toEqual({ known: true, value: { 10002: { mem_limit: '50%' } } });
+  const id = seen.backends[0]?.id ?? '';
+  expect(seen.disks[id]).toMatchObject({ known: true, value: [{ path: '/d1', used_percent: 77.6 }] });
+  const connections = Object.entries(seen.fe_settings).map(([host, one]) => [
+    host,
+    one.known && one.value['qe_max_connection'],
+  ]);
+  expect(connections).toEqual([
+    ['127.0.0.1', '4096'],
+    ['localhost', '1024'],
+  ]);
+});
+
+test('a cluster on object storage tells its default volume, and is not asked for replicas', async () => {
+  const volume = (name: string, isDefault: boolean): SqlRow => ({
+    Name: name,
+    Type: 'S3',
+    IsDefault: String(isDefault),
+    Location: `s3://lake/${name}`,
+    Params: '{"aws.s3.secret_key":"******","aws.s3.region":"eu-central-1"}',
+  });
+  answer('ADMIN SHOW', config({ run_mode: 'shared_data' }));
+  answer('SHOW STORAGE VOLUMES', [{ 'Storage Volume': 'old' }, { 'Storage Volume': 'new' }]);
+  answer('DESC STORAGE VOLUME `old`', [volume('old', false)]);
+  answer('DESC STORAGE VOLUME `new`', [volume('new', true)]);
+  expect((await survey()).volume).toEqual({
+    known: true,
+    value: {
+      location: 's3://lake/new',
+      properties: { 'aws.s3.secret_key': '******', 'aws.s3.region': 'eu-central-1' },
+    },
+  });
+  expect(fe.statements.filter(sql => sql.startsWith('SELECT TABLE_SCHEMA'))).toEqual([]);
+  answer('SHOW STORAGE VOLUMES', []);
+  expect((await survey()).volume).toEqual({ known: true, value: null });
+});
+
+describe('a user who may not see everything', () => {
+  const roles = (isAdmin: boolean): SqlRow[] => [
+    { "is_role_in_session('root')": '0', "is_role_in_session('db_admin')": isAdmin ? '1' : '0' },
+  ];
+  beforeEach(() => {
+    answer('SELECT is_role', roles(false));
+    // As information_schema answers, without an error.
+    answer('SELECT TABLE_SCHEMA', []);
+    answer("SHOW PROC '/dbs'", [
+      { DbId: '10', DbName: 'shop' },
+      { DbId: '20', DbName: '_statistics_' },
+    ]);
+    const tables = (...names: readonly string[]): SqlRow[] =>
+      names.map((TableName, at) => ({ TableId: String(at), TableName, Type: 'OLAP' }));
+    answer("SHOW PROC '/dbs/10'", tables('safe', 'thin', 'half'));
+    answer("SHOW PROC '/dbs/20'", tables('column_statistics'));
+    const partitions = (...counts: readonly number[]): SqlRow[] =>
+      counts.map((count, at) => ({ PartitionName: `p${at}`, ReplicationNum: String(count) }));
+    answer("SHOW PROC '/dbs/10/0/", partitions(3));
+    answer("SHOW PROC '/dbs/10/1/", partitions(3, 1));
+    answer("SHOW PROC '/dbs/10/2/", partitions(2));
+  });
+
+  test('gets the replicas of all tables from their partitions', async () => {
+    expect((await survey({}, null, 'ops')).thin_tables).toEqual({
+      known: true,
+      value: { one_replica: ['shop.thin'], two_replicas: ['shop.half'], cut: false },
+    });
+    await expect.poll(() => fe.open()).toBe(0);
+  });
+
+  test('is told which right is missing if there are too many tables for that', async () => {
+    expect((await survey({ tables: 2 }, null, 'ops')).thin_tables).toMatchSnapshot({ known: false });
+    answer('SELECT is_role', roles(true));
+    expect((await survey({ tables: 2 }, null, 'ops')).thin_tables.known).toBe(true);
+  });
+
+  test('does not take a hidden storage volume for a missing one', async () => {
+    answer('ADMIN SHOW', config({ run_mode: 'shared_data' }));
+    answer('SHOW STORAGE VOLUMES', []);
+    expect((await survey({}, null, 'ops')).volume).toMatchSnapshot({ known: false });
+  });
+});
+
+test('every statement only reads', async () => {
+  await survey();
+  await survey({}, null, 'ops');
+  const all = [...fe.statements, ...other.statements];
+  expect(all.length).toBeGreaterThan(10);
+  expect(
+    all.filter(
+      sql =>
+        !/^(SHOW|ADMIN SHOW|SELECT) |^SET (time_zone|query_timeout|forward_to_leader|enable_show_all_variables) = /.test(
+          sql,
+        ),
+    ),
+  ).toEqual([]);
+});
+
+test('a query that hangs costs only its own answer', async () => {
+  answer('SELECT TABLE_SCHEMA', 'hang');
+  const seen = await survey({ statement: 400 });
+  expect(seen.thin_tables).toEqual({ known: false, reason: expect.stringContaining('within 0.4 s') });
+  expect(seen.be_settings.known).toBe(true);
+  // The new session has the settings of the first one.
+  expect(fe.statements.filter(sql => sql === 'SET forward_to_leader = true')).toHaveLength(2);
+  await expect.poll(() => fe.open()).toBe(0);
+});
+
+test('without a leader, the asked FE tells what it remembers', async () => {
+  answer('SHOW FRONTENDS', { error: 'java.net.ConnectException: Connection refused (Connection refused)' });
+  const seen = await survey();
+  expect([seen.led, seen.frontends.length, seen.backends.length]).toEqual([false, 2, 1]);
+  expect(fe.statements).not.toContain('SET forward_to_leader = true');
+});
+
+test('a user without privileges is told so, instead of an empty cluster', async () => {
+  const denied = { error: 'Access denied; you need (at least one of) the OPERATE privilege(s) on SYSTEM' };
+  answer('SHOW', denied);
+  await expect(survey()).rejects.toMatchObject({ problem: { code: 'E_NO_MEMBERS' } });
+});
+
+test('a wrong password stays an error of the login', async () => {
+  fe.password = 'right';
+  const error = await survey({}, 'wrong').catch((reason: unknown) => reason);
+  expect(error instanceof SqlFailure && error.fault).toBe('access-denied');
+});
+
+test('a big cluster is asked for less, and the answer says so', async () => {
+  const [row = {}] = transcript('3.5/show-backends.tsv');
+  const many = Array.from({ length: 5 }, (_, at) => ({
+    ...row,
+    BackendId: String(at),
+    TabletNum: '1000',
+    MaxDiskUsedPct: `${at}0.00 %`,
+  }));
+  answer('SHOW BACKENDS', many);
+  const seen = await survey({ replicas: 4999, backends: 2, tables: 2, settings: 3, frontends: 1 });
+  expect(seen.tablets).toMatchSnapshot({ known: false });
+  expect(Object.entries(seen.disks).flatMap(([id, { known }]) => (known ? [id] : []))).toEqual(['3', '4']);
+  expect(seen.thin_tables).toMatchObject({ value: { one_replica: ['shop.t0'], cut: true } });
+  expect(seen.be_settings.known).toBe(false);
+  expect(seen.fe_settings['localhost']).toEqual({ known: false, reason: 'only 1 FE was asked' });
+  expect(fe.statements).not.toContain("SHOW PROC '/statistic'");
+});
+
+test('when the time is over, the rest is left out', async () => {
+  const seen = await survey({ time: 0 }).catch((error: Error) => error.message);
+  expect(seen).toContain('the time of this look was over');
+});

@@ -1,0 +1,98 @@
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { newFrontendRow } from '#deploy/planner/world/build-world.ts';
+import type { FrontendRow } from '#deploy/planner/world/world.ts';
+import { applySettingsOnTrial, type NodeHealth } from '#deploy/remote/starrocks/live-settings.ts';
+import { problemOf } from '../../problem-of.ts';
+import { type FakeFe, fakeFe } from './fake-fe.ts';
+
+let fe: FakeFe;
+let value: string;
+
+beforeEach(async () => {
+  value = '5000';
+  fe = await fakeFe(sql => {
+    if (sql.startsWith('ADMIN SHOW')) return [{ Key: 'qe_slow_log_ms', Value: value }];
+    value = /= "(.*)"\)$/.exec(sql)?.[1] ?? value;
+    return 'ok';
+  });
+});
+afterEach(() => fe.close());
+
+const well = (heartbeat: number, change: Partial<FrontendRow> = {}): NodeHealth => ({
+  answers: true,
+  row: {
+    ...newFrontendRow('10.0.0.1', 9010, 'LEADER', '1'),
+    alive: true,
+    start_time: 'yesterday',
+    last_heartbeat: String(heartbeat),
+    ...change,
+  },
+});
+
+/** @param health of the node at each look; the first is before the change */
+async function tried(health: (look: number) => NodeHealth, limitMs = 60_000): Promise<number> {
+  let looks = 0;
+  const node = { host: '10.0.0.1', port: 9010 };
+  const setAlone = async (values: Readonly<Record<string, string>>) => {
+    value = values['qe_slow_log_ms'] ?? value;
+  };
+  await applySettingsOnTrial(
+    {
+      kind: 'setSettings',
+      service: 'starrocks-fe',
+      node,
+      settings: { qe_slow_log_ms: '1' },
+      expects: 'a',
+      digest: 'b',
+    },
+    {
+      access: { connect: fe.connect, user: 'root', password: null, timeoutMs: 20_000, setAlone },
+      otherFes: [],
+      look: async () => health(looks++),
+      patience: { limitMs, pauseMs: 1 },
+    },
+  );
+  return looks;
+}
+
+test('an FE gets the values alone, and keeps them after three new heartbeats', async () => {
+  expect(await tried(look => well(Math.ceil(look / 2)))).toBe(8);
+  expect([value, fe.statements.filter(sql => sql.startsWith('ADMIN SET'))]).toEqual(['1', []]);
+});
+
+test.each([
+  ['stopped answering', { ...well(2), answers: false }],
+  ['missed its heartbeats', well(2, { alive: false })],
+  ['ended and started again', well(2, { start_time: 'today' })],
+])('a node that has %s gets its old values back', async (harm, health) => {
+  const { code, message } = await problemOf(tried(look => (look === 2 ? health : well(look))));
+  expect([code, message, value]).toEqual([
+    'E_SETTING_HARMS',
+    `starrocks-fe on 10.0.0.1 ${harm} after it got qe_slow_log_ms = 1. It works with its old settings again, and no conf file was changed.`,
+    '5000',
+  ]);
+});
+
+test('a value that ends the node before it answers is not sent again', async () => {
+  const answer = fe.answer;
+  let isDown = true;
+  fe.answer = sql => (value === '1' && isDown ? 'cut' : answer(sql));
+  const health = (look: number): NodeHealth => {
+    if (look === 1) return { ...well(1), answers: false };
+    if (look === 2) [value, isDown] = ['5000', false];
+    return well(look);
+  };
+  expect([(await problemOf(tried(health))).code, value]).toEqual(['E_SETTING_HARMS', '5000']);
+});
+
+test('a node that stays well gets the values again if the first attempt was cut off', async () => {
+  const answer = fe.answer;
+  fe.answer = sql => (fe.statements.length === 1 ? 'cut' : answer(sql));
+  await tried(well);
+  expect(value).toBe('1');
+});
+
+test('a node of which nothing is known has not stayed well', async () => {
+  const { message } = await problemOf(tried(() => ({ row: null, answers: null }), 10));
+  expect(message).toMatch(/was not seen well for 3 heartbeats .* It has not recovered yet/);
+});

@@ -1,0 +1,123 @@
+import { expect, it } from 'vitest';
+import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
+import { readVolume, type VolumeSettings, writeVolume } from '#deploy/remote/starrocks/storage-volume.ts';
+import { alter } from '../../../stand-in/fe/alter.ts';
+import { type ClusterState, foundedBy } from '../../../stand-in/fe/cluster-state.ts';
+import type { Table } from '../../../stand-in/fe/rows.ts';
+import { parseStatement } from '../../../stand-in/fe/statement.ts';
+import { volumeNames, volumeRows } from '../../../stand-in/fe/storage-volumes.ts';
+
+/** An FE that knows storage volumes. */
+class Volumes implements SqlConnection {
+  #state: ClusterState = foundedBy('one', '10.0.0.1', 9010, 'shared_data');
+
+  async query(text: string) {
+    const statement = parseStatement(text, '4.1.8');
+    if (statement.kind === 'showVolumes') return rowsOf(volumeNames(this.#state, '%'));
+    if (statement.kind === 'describeVolume') return rowsOf(volumeRows(this.#state, statement.volume));
+    this.#state = alter(this.#state, statement, [], { user: 'root', leader: '10.0.0.1' });
+    return [];
+  }
+
+  close(): void {}
+
+  /** Everything that the volume has, also what is hidden. */
+  get params(): Readonly<Record<string, string>> {
+    return this.#state.storage_volumes[0]?.params ?? {};
+  }
+
+  async shown(): Promise<Readonly<Record<string, string>>> {
+    return JSON.parse((await this.query('DESC STORAGE VOLUME `default_volume`'))[0]?.['Params'] ?? '{}');
+  }
+}
+
+const rowsOf = ({ columns, rows }: Table) =>
+  rows.map(row => Object.fromEntries(columns.map((column, at) => [column, row[at] ?? ''])));
+
+const onS3 = (properties: Record<string, string>, secrets: Record<string, string> = {}): VolumeSettings => ({
+  location: 's3://lake/a',
+  properties: { 'aws.s3.region': 'eu-central-1', ...properties },
+  secrets,
+});
+const KEYS = onS3({}, { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'secret' });
+const PROFILE = onS3({ 'aws.s3.use_instance_profile': 'true' });
+const ROLE = onS3({ 'aws.s3.use_instance_profile': 'true', 'aws.s3.iam_role_arn': 'arn:aws:iam::1:role/lake' });
+const DEFAULT = onS3({ 'aws.s3.use_aws_sdk_default_behavior': 'true' });
+
+const LOGIN = /\.(use_\w+|access_key|iam_role_arn)$/;
+const loginOf = async (sql: Volumes): Promise<string[]> =>
+  Object.entries(await sql.shown()).flatMap(([key, value]) =>
+    LOGIN.test(key) && value !== 'false' && value !== '' ? [key.replace('aws.s3.', '')] : [],
+  );
+
+it.each([
+  ['keys', KEYS, ['access_key']],
+  ['an instance profile', PROFILE, ['use_instance_profile']],
+  ['a role', ROLE, ['iam_role_arn', 'use_instance_profile']],
+  ['the default of the SDK', DEFAULT, ['use_aws_sdk_default_behavior']],
+])('a volume logs in with %s after any other login', async (_name, settings, login) => {
+  for (const before of [KEYS, PROFILE, ROLE, DEFAULT]) {
+    const sql = new Volumes();
+    await writeVolume(sql, before);
+    await writeVolume(sql, settings);
+    expect(await loginOf(sql)).toEqual(login);
+    expect(await readVolume(sql, settings)).toMatchObject({ current: true });
+  }
+});
+
+it('a volume that still uses its old login is set again', async () => {
+  const sql = new Volumes();
+  await writeVolume(sql, KEYS);
+  await sql.query("ALTER STORAGE VOLUME `default_volume` SET ('aws.s3.use_instance_profile' = 'true')");
+  expect(await readVolume(sql, KEYS)).toMatchObject({ current: false });
+  await writeVolume(sql, KEYS);
+  expect(await readVolume(sql, KEYS)).toMatchObject({ current: true });
+});
+
+it.each([
+  [
+    'azblob://lake/a',
+    { 'azure.blob.endpoint': 'https://acme.blob.core.windows.net' },
+    [{ 'azure.blob.shared_key': 'key' }, { 'azure.blob.sas_token': 'token' }],
+  ],
+  [
+    'gs://lake/a',
+    {},
+    [
+      { 'gcp.gcs.use_compute_engine_service_account': 'true' },
+      { 'gcp.gcs.service_account_email': 'lake@acme.test', 'gcp.gcs.service_account_private_key': 'key' },
+    ],
+  ],
+] as const)('only the new login to %s is left', async (location, properties, [one, two]) => {
+  for (const [before, after] of [
+    [one, two],
+    [two, one],
+  ]) {
+    const sql = new Volumes();
+    await writeVolume(sql, { location, properties, secrets: { ...before } });
+    await writeVolume(sql, { location, properties, secrets: { ...after } });
+    const left = Object.fromEntries(
+      Object.entries(sql.params).filter(([, value]) => value !== '' && value !== 'false'),
+    );
+    expect(left).toEqual({ ...properties, ...after });
+  }
+});
+
+it('a volume keeps path-style access, without which a bucket at an IP address is not found', async () => {
+  const sql = new Volumes();
+  await writeVolume(sql, onS3({ 'aws.s3.enable_path_style_access': 'true' }, { ...KEYS.secrets }));
+  await writeVolume(sql, KEYS);
+  expect(await sql.shown()).toMatchObject({ 'aws.s3.enable_path_style_access': 'true' });
+});
+
+it.each([
+  ['minio:9000', {}, 'http://minio:9000'],
+  ['minio:9000', { 'aws.s3.enable_ssl': 'true' }, 'https://minio:9000'],
+  ['https://s3.acme.test', {}, 'https://s3.acme.test'],
+])('an endpoint %s is told with its scheme, so that FEs and nodes ask it alike', async (endpoint, more, told) => {
+  const sql = new Volumes();
+  const settings = onS3({ 'aws.s3.endpoint': endpoint, ...more }, { ...KEYS.secrets });
+  await writeVolume(sql, settings);
+  expect(await sql.shown()).toMatchObject({ 'aws.s3.endpoint': told });
+  expect(await readVolume(sql, settings)).toMatchObject({ current: true });
+});
