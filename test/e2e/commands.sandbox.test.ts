@@ -397,7 +397,8 @@ describe('an operator', () => {
     expect(stderr).toContain('127.0.0.182 be  connected again\n');
     // Nothing is told twice, and nothing stays behind on the machines.
     expect(starts()).toBe(3);
-    await vi.waitUntil(async () => (await host(1).run('pgrep -f "$HOME/bin/docker logs [-]-follow"')).stdout === '');
+    const followers = async () => (await host(1).run('pgrep -f "$HOME/bin/docker logs [-]-follow"')).stdout;
+    await expect.poll(followers).toBe('');
   });
 
   it('types the password that the environment lacks, cancels a statement, and is led to a new leader', async () => {

@@ -42,7 +42,7 @@ describe('a question in a terminal where nobody is', () => {
 it('waits for a clear answer', async () => {
   const answer = module.askYesNo('Do this?');
   for (const line of ['perhaps', ' YES ']) {
-    await vi.waitFor(() => expect(terminal.said.match(/\?/g)).toHaveLength(line === 'perhaps' ? 1 : 2));
+    await expect.poll(() => terminal.said.match(/\?/g)).toHaveLength(line === 'perhaps' ? 1 : 2);
     terminal.keyboard.write(`${line}\n`);
   }
   expect(await answer).toBe(true);

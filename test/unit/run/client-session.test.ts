@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ClientSession } from '#deploy/run/client-session.ts';
 import { type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';
 
@@ -61,6 +61,6 @@ it('leaves no connection behind if it is closed while it connects', async () => 
   const sent = send('SELECT 1');
   session.close();
   await expect(sent).rejects.toThrow('The run is over');
-  await vi.waitFor(() => expect([first.open(), second.open()]).toEqual([0, 0]));
+  await expect.poll(() => [first.open(), second.open()]).toEqual([0, 0]);
   expect(arrived()).toEqual([[], []]);
 });

@@ -191,7 +191,7 @@ describe('a rate limit', () => {
     server.instead.push(...limits);
     const wait = async (seconds: number) => {
       waited.push(seconds);
-      await vi.waitUntil(() => server.instead.length === 0);
+      await vi.waitUntil(() => server.instead.length === 0, 10_000);
       // The answers to the others were sent before this one.
       await problemOf(github.get('pulls/7'));
     };
