@@ -273,7 +273,7 @@ export async function bootstrap(site: Site, followers: number): Promise<void> {
 }
 
 /** Registers and starts a follower, and waits until the leader calls it alive. */
-async function admit(leader: Machine, follower: Machine): Promise<void> {
+export async function admit(leader: Machine, follower: Machine): Promise<void> {
   await leader.sql(`ALTER SYSTEM ADD FOLLOWER "${follower.editLog}"`);
   follower.startFe(leader);
   await untilAlive(leader, follower);

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { bootstrap, leaderOf, type Machine, openSite, type Site, until, untilAlive } from './machine.ts';
+import { admit, bootstrap, leaderOf, type Machine, openSite, type Site, until, untilAlive } from './machine.ts';
 
 let site: Site;
 let [one, two, three, four]: Machine[] = [];
@@ -93,17 +93,19 @@ it('founds a second cluster on a founding host that lost its metadata and has no
 });
 
 it('takes back two of three followers that lost their metadata while the leader runs', async () => {
-  await bootstrap(site, 3);
   const [leader, second, third] = [machine(one), machine(two), machine(three)];
-  for (const lost of [second, third]) {
-    await lost.kill('fe');
-    lost.aside('fe', 'meta');
-  }
-  await until('no majority is left', async () =>
-    (await leader.refusal('ALTER SYSTEM ADD BACKEND "127.9.9.9:9050"')).includes(
-      'Commit policy: SIMPLE_MAJORITY required 1 replica. But none were active with this master.',
-    ),
-  );
+  // A leader exits if it loses its majority during a write, and every heartbeat is one. So heartbeats are 2.5 s apart
+  // here, and the third follower goes right after one.
+  leader.start('fe', ['--host_type', 'IP'], { STANDIN_SPEED: '2' });
+  await until('the founder is ready', () => leader.isReady());
+  for (const follower of [second, third]) await admit(leader, follower);
+  await second.kill('fe');
+  await until('a heartbeat has missed the second', async () => (await leader.frontend(second))?.['Alive'] === 'false');
+  await third.kill('fe');
+  for (const lost of [second, third]) lost.aside('fe', 'meta');
+  await expect
+    .poll(() => leader.refusal('ALTER SYSTEM ADD BACKEND "127.9.9.9:9050"'))
+    .toContain('Commit policy: SIMPLE_MAJORITY required 1 replica. But none were active with this master.');
   for (const lost of [second, third]) lost.startFe(leader);
   for (const lost of [second, third]) await until('it is back', () => lost.isReady());
   await until('writes work', async () => (await leader.refusal('ALTER SYSTEM CREATE IMAGE')) === 'it succeeded');

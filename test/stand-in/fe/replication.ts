@@ -47,8 +47,8 @@ interface VoteAnswer {
 }
 type FromLeader =
   | { readonly refused: string }
-  /** `lead`: the leader steps down for this follower. */
-  | { readonly term: number; readonly entry?: Entry; readonly lead?: true };
+  /** `successor`: the leader steps down for the follower of this name. */
+  | { readonly term: number; readonly entry?: Entry; readonly successor?: string };
 interface Follower {
   readonly peer: Peer;
   readonly name: string;
@@ -87,7 +87,8 @@ export class Replication {
   #following = false;
   #removed = false;
   /** The leader wants this FE to succeed it, so it starts an election at once. */
-  #chosen = false;
+  /** Name of the FE for which the last leader has stepped down, until there is a leader again. */
+  #successor: string | undefined;
   #stopLeading: () => void = () => {};
   #lostSince = 0;
   #queue: Promise<unknown> = Promise.resolve();
@@ -161,19 +162,25 @@ export class Replication {
   // ---- asking others -------------------------------------------------------------------------------------------
 
   async #run(): Promise<void> {
-    let patience = 3 * electionMs;
+    let patience = this.#patience(3 * electionMs);
     let alone = Date.now();
     for (;;) {
       const leader = await this.#findLeader();
       if (leader !== null) {
         await this.#follow(leader);
         alone = Date.now();
-        patience = this.#chosen ? 0 : Math.max(electionMs, scaled(800, 400));
+        patience = this.#patience(Math.max(electionMs, scaled(800, 400)));
       } else if (this.#mayLead() && Date.now() - alone >= patience && (await this.#campaignInTurn())) {
         return;
       }
       await this.#pause(scaled(250, 50));
     }
+  }
+
+  /** How long this FE goes without a leader before it campaigns. After a handover, the others let the successor go first. */
+  #patience(usualMs: number): number {
+    if (this.#successor === undefined) return usualMs;
+    return this.#successor === this.#me.name ? 0 : lostMs;
   }
 
   /**
@@ -182,8 +189,7 @@ export class Replication {
   async #campaignInTurn(): Promise<boolean> {
     const { term } = this.#journal.vote;
     const alone = voters(this.state ?? emptyState).length === 1;
-    await sleep(alone || this.#chosen ? 0 : Math.random() * scaled(1200, 400));
-    this.#chosen = false;
+    await sleep(alone || this.#successor === this.#me.name ? 0 : Math.random() * scaled(1200, 400));
     return term === this.#journal.vote.term && this.#campaign();
   }
 
@@ -300,7 +306,7 @@ export class Replication {
     if (message.term > term) this.#journal.saveVote({ term: message.term, candidate: '' });
     this.#following = true;
     this.#leader = leader;
-    if (message.lead) this.#chosen = true;
+    this.#successor = message.successor;
     const { entry } = message;
     if (entry !== undefined) {
       const { position } = this;
@@ -411,6 +417,7 @@ export class Replication {
       return false;
     }
     this.#leading = 'yes';
+    this.#successor = undefined;
     this.#stopLeading = () => clearInterval(beats);
     this.#leader = { host: this.#me.host, port: this.#me.edit_log_port };
     for (const follower of this.#followers.values()) this.#welcome(follower);
@@ -434,10 +441,11 @@ export class Replication {
    * Steps down for this follower and follows it; only the leader may. Returns false if the follower is not connected.
    */
   async transferTo(name: string): Promise<boolean> {
-    const next = this.#active().find(follower => follower.name === name);
-    if (next === undefined) return false;
+    if (!this.#active().some(follower => follower.name === name)) return false;
     await this.#queue;
-    next.peer.send({ term: this.#journal.vote.term, lead: true } satisfies FromLeader);
+    this.#successor = name;
+    for (const { peer } of this.#followers.values())
+      peer.send({ term: this.#journal.vote.term, successor: name } satisfies FromLeader);
     this.#stopLeading();
     this.#leading = 'no';
     this.#log('INFO', 'transfer FE type from LEADER to FOLLOWER');
