@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { Duplex } from 'node:stream';
+import { Duplex, PassThrough } from 'node:stream';
 import { describe } from 'vitest';
 import type {
   BeService,
@@ -125,7 +125,10 @@ export class Machine {
       address: this.host.address,
       open: async command => {
         const child = this.#spawn(command);
-        const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
+        // Node destroys the input of a child that has ended. That must not take its unread output along.
+        const input = new PassThrough().once('close', () => child.stdin.end());
+        input.pipe(child.stdin);
+        const stream = Duplex.from({ readable: child.stdout, writable: input });
         return { stream, stderr: child.stderr };
       },
       exec: command => this.exec(command),
