@@ -40,7 +40,9 @@ const named = (files: readonly string[], sign: RegExp): string[] => [
 
 it('every cause is brought about on machines by a test, or it is said why not', () => {
   const all = named(
-    readdirSync(SOURCE).map(name => `${SOURCE}/${name}`),
+    readdirSync(SOURCE, { recursive: true, encoding: 'utf8' })
+      .filter(name => name.endsWith('.ts'))
+      .map(name => `${SOURCE}/${name}`),
     /'(D_[A-Z0-9_]+)'/g,
   );
   const made = named(TESTS, /\b(D_[A-Z0-9_]+)\b/g);

@@ -45,6 +45,6 @@ describe('the log of a step', () => {
       .join('\n')
       .split('\n')
       .filter(line => /process\.std(out|err)|console\.|core\.info/.test(line));
-    expect(written.map(line => line.includes('.write(logText('))).toEqual([true, true]);
+    expect(written.map(line => line.includes('.write(escapeWorkflowCommands('))).toEqual([true, true]);
   });
 });

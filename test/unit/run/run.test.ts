@@ -34,7 +34,7 @@ let inHistory: CompiledHost[] = [];
 vi.doMock(import('#deploy/remote/repository/leaving-hosts.ts'), () => ({
   findLeavingHosts: async (_: string, __: ClusterJson, world: World) => (world.cluster.known ? inHistory : []),
 }));
-const { ClusterMachines: Machines } = await import('#deploy/run/fleet.ts');
+const { ClusterMachines } = await import('#deploy/run/fleet.ts');
 const { executeRun } = await import('#deploy/run/run.ts');
 // Other files run in this process, too, and need the real one.
 vi.doUnmock('#deploy/planner/plan/next.ts');
@@ -55,7 +55,7 @@ const deploy = (doing: (string | null)[] = []): Promise<RunReport> =>
 
 /** Every machine gives its lock, and answers as in this world. */
 const lockable = (world: World) =>
-  vi.spyOn(Machines.prototype, 'open').mockImplementation(async ({ address }) => {
+  vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
     const machine = world.hosts[address];
     if (machine?.known !== true) throw new Error(address);
     return { lock: async () => ({ locked: true, machine: machine.value }) } as unknown as MachineSession;
@@ -63,9 +63,11 @@ const lockable = (world: World) =>
 
 it('begins only once StarRocks has repaired the tablets that another run has left', async () => {
   const world = withRows(met(both('x', '')), rows => ({ ...rows, unhealthy_tablets: 5 }));
-  vi.spyOn(Machines.prototype, 'connect').mockResolvedValue(world);
+  vi.spyOn(ClusterMachines.prototype, 'connect').mockResolvedValue(world);
   lockable(world);
-  vi.spyOn(Machines.prototype, 'observe').mockResolvedValueOnce(world).mockRejectedValue(new Error('enough seen'));
+  vi.spyOn(ClusterMachines.prototype, 'observe')
+    .mockResolvedValueOnce(world)
+    .mockRejectedValue(new Error('enough seen'));
   const doing: (string | null)[] = [];
   await expect(deploy(doing)).rejects.toThrow('enough seen');
   expect(doing.at(-1)).toBe('waiting while StarRocks repairs 5 tablets');
@@ -73,7 +75,7 @@ it('begins only once StarRocks has repaired the tablets that another run has lef
 
 describe('a plan that could go wrong', () => {
   it('is told with its story, and nothing is begun', async () => {
-    vi.spyOn(Machines.prototype, 'connect').mockResolvedValue(met(both('', 'x')));
+    vi.spyOn(ClusterMachines.prototype, 'connect').mockResolvedValue(met(both('', 'x')));
     const doing: (string | null)[] = [];
     const { outcome, steps, problems } = await deploy(doing);
     // Nobody is told that it was found to be safe.
@@ -83,9 +85,9 @@ describe('a plan that could go wrong', () => {
   });
 
   it('is left alone, too, when it became so while the lock was waited for', async () => {
-    vi.spyOn(Machines.prototype, 'connect').mockResolvedValue(met(both('x', '')));
+    vi.spyOn(ClusterMachines.prototype, 'connect').mockResolvedValue(met(both('x', '')));
     lockable(met(both('', '')));
-    vi.spyOn(Machines.prototype, 'observe').mockResolvedValue(met(both('', '')));
+    vi.spyOn(ClusterMachines.prototype, 'observe').mockResolvedValue(met(both('', '')));
     const { outcome, problems } = await deploy();
     expect([outcome, problems.map(problem => problem.code)]).toEqual(['refused', ['E_PLAN_UNSAFE']]);
   });
@@ -96,12 +98,12 @@ it('begins again where a leader is elected only under the lock, and names a mach
   const led: World = { ...deployed(four), leaving: [] };
   const world = { ...led, hosts: Object.fromEntries(Object.entries(led.hosts).slice(0, 3)) };
   inHistory = four.hosts.slice(3);
-  vi.spyOn(Machines.prototype, 'connect')
+  vi.spyOn(ClusterMachines.prototype, 'connect')
     .mockResolvedValueOnce({ ...world, cluster: unknown('no FE leads') })
     .mockResolvedValue(world);
   lockable(world);
-  vi.spyOn(Machines.prototype, 'observe').mockResolvedValue(world);
-  vi.spyOn(Machines.prototype, 'follow')
+  vi.spyOn(ClusterMachines.prototype, 'observe').mockResolvedValue(world);
+  vi.spyOn(ClusterMachines.prototype, 'follow')
     .mockImplementationOnce(async seen => seen)
     .mockImplementationOnce(async (_, leaving) => {
       throw new Error(`followed ${leaving.map(({ address }) => address)}`);
