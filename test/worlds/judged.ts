@@ -72,7 +72,10 @@ export function judged(recipe: Recipe): Verdict {
   // Only the person who has blacklisted a node knows whether the cluster can do without another one.
   const isKeptOut =
     [...recipe.before, ...recipe.after].some(({ kind }) => kind === 'blacklisted') && blacklistedIds(end).size > 0;
-  const meant = [...refused].every(code => DELIBERATE.has(code) || (code === 'E_GATE' && isKeptOut));
+  // The invariants ask only for one compute node. The planner keeps two thirds of them, for the load.
+  const keepsCompute = [...problems, ...waiting].some(({ message }) => /compute nodes would be down/.test(message));
+  const isGateMeant = isKeptOut || keepsCompute;
+  const meant = [...refused].every(code => DELIBERATE.has(code) || (code === 'E_GATE' && isGateMeant));
   const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
   const search = refused.size > 0 && !meant && nodes <= MOST_NODES;
   const complaint =

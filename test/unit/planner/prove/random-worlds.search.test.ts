@@ -59,4 +59,42 @@ describe('the planner, in worlds that nobody thought of', () => {
     });
     expect([complaint, searched]).toEqual([null, true]);
   });
+
+  it('waits for no leader when one follower has a new address and another has lost its metadata', () => {
+    const { complaint } = judged({
+      hosts: (['follower', 'observer', 'follower', 'follower'] as const).map(fe => ({ fe, be: 1, rack: 0 })),
+      replication: 3,
+      allow_outage: false,
+      password: false,
+      release: 0,
+      fresh: false,
+      killed: null,
+      live: false,
+      edits: [{ kind: 'address-changed', at: 11 }],
+      before: [],
+      after: [{ kind: 'partial-metadata', at: 0 }],
+      monitoring: null,
+      shared_data: false,
+    });
+    expect(complaint).toBeNull();
+  });
+
+  it('may keep a compute node running while another one of three is down', () => {
+    const { complaint } = judged({
+      hosts: (['follower', 'follower', 'follower'] as const).map(fe => ({ fe, be: 1, rack: 0 })),
+      replication: 3,
+      allow_outage: false,
+      password: false,
+      release: 0,
+      fresh: false,
+      killed: null,
+      live: false,
+      edits: [{ kind: 'data-moved', at: 10 }],
+      before: [],
+      after: [{ kind: 'host-down', at: 0 }],
+      monitoring: null,
+      shared_data: true,
+    });
+    expect(complaint).toBeNull();
+  });
 });

@@ -108,7 +108,8 @@ function withoutLeader(v: ClusterView): Problem[] {
     ({ service, machine }) => service.role === 'follower' && machine?.fe.state.member !== null,
   );
   const moved = voters.filter(node => isSelectedAndReachable(node) && formerAddress(node) !== null);
-  if (voters.length - moved.length >= majority(voters.length)) return [];
+  const canVote = voters.filter(node => !moved.includes(node) && (node.machine?.fe.meta ?? 'whole') === 'whole');
+  if (canVote.length >= majority(voters.length)) return [];
   return moved.map(node =>
     nodeProblem(
       node,
