@@ -85,7 +85,8 @@ function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: ClientP
     .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
   // With a host name, listen on all addresses: the machine may resolve its own name to a loopback address.
   const listen = isNameAddress(own) ? '' : own;
-  // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a capability).
+  // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a
+  // capability).
   const binds = (at: number): string =>
     `bind ${hostPort(listen, at)}${address === null || listen === '' ? '' : `\n  bind ${hostPort(address, at)} transparent`}`;
   return `# ${GENERATED_NOTICE} HAProxy reads this file again when it changes.

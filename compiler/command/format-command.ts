@@ -20,7 +20,10 @@ interface FormatOptions {
   readonly check?: boolean;
 }
 
-/** @returns the exit code: 0, 1 if the file does not compile in its clean form, or 2 if `--check` finds something to write */
+/**
+ * @returns the exit code: 0, 1 if the file does not compile in its clean form, or 2 if `--check` finds something to
+ * write
+ */
 function runFormat({ cluster, check }: FormatOptions): number {
   const bytes = readClusterFile(cluster);
   const last = readCompileContext({ cluster, out: join(dirname(cluster), 'generated') });

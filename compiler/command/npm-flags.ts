@@ -10,7 +10,9 @@ import { nearestMatch } from '../diagnostics/nearest.ts';
  */
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** Each name that npm knows or finds in its settings, with its value; the flags of this command line are not among them. */
+/**
+ * Each name that npm knows or finds in its settings, with its value; the flags of this command line are not among them.
+ */
 type Settings = Readonly<Record<string, unknown>>;
 
 /**

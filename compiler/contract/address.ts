@@ -49,7 +49,9 @@ export function splitPort(text: string): { readonly host: string; readonly port:
 /** Returns a host name for a machine that has an address, but no name. */
 export const syntheticHostName = (address: string): string => `starrocks-${address.replaceAll(/[.:]/g, '-')}`;
 
-/** Returns the machine's folder below generated/. Git on Windows checks out no path with a colon, and no name has a `+`. */
+/**
+ * Returns the machine's folder below generated/. Git on Windows checks out no path with a colon, and no name has a `+`.
+ */
 export const hostFolder = (address: string): string => `hosts/${address.replaceAll(':', '+')}`;
 
 /** Splits a path below generated/ into the machine and the path in its folder; undefined for a file of no machine. */

@@ -190,8 +190,8 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
 export const BE_AWAITED_SECONDS = 900;
 
 /**
- * The folder in the container where the official image of each tool keeps its data. HAProxy has only a socket there, and
- * keepalived its state.
+ * The folder in the container where the official image of each tool keeps its data. HAProxy has only a socket there,
+ * and keepalived its state.
  */
 export const TOOL_DATA_FOLDERS: Readonly<Record<ToolKind, string>> = {
   prometheus: '/prometheus',

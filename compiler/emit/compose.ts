@@ -152,7 +152,8 @@ function feService(host: Host, fe: Fe): ComposeService {
       // `INSTALL PLUGIN` unpacks into this folder, and every FE reads it when it starts.
       `./data/fe/plugins:${STARROCKS_ROOT}/fe/plugins`,
       `${sources.log}:${STARROCKS_ROOT}/fe/log`,
-      // Do not mount this over fe/conf itself: without StarRocks' other files there, the FE fails or works only in part.
+      // Do not mount this over fe/conf itself: without StarRocks' other files there, the FE fails or works only in
+      // part.
       `./conf/fe:${STARROCKS_ROOT}/run/conf/fe`,
       `./run/bin:${STARROCKS_ROOT}/run/bin:ro`,
       `./starrocks-fe.env:${STARROCKS_ROOT}/run/starrocks-fe.env:ro`,

@@ -6,8 +6,8 @@ import { sha256 } from './sha256.ts';
 
 /*
  * The texts of release 0.1.0 that differ from those of this one. With them, the first compile after `migrate` knows the
- * digests of nodes that 0.1.0 has started. Once a release writes files that no longer fit, delete this module: nodes that
- * still have such a digest then restart once.
+ * digests of nodes that 0.1.0 has started. Once a release writes files that no longer fit, delete this module: nodes
+ * that still have such a digest then restart once.
  */
 
 const SCRIPTS: Readonly<Record<string, string>> = {

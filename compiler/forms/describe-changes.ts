@@ -12,8 +12,8 @@ const oneLine = (text: string): string => replaceControlCharacters(text.trim().r
 const named = (text: string): string => (text === '' ? 'nothing' : text.trim() === '' ? 'a blank' : oneLine(text));
 
 /**
- * Returns a value as it was written and its clean form, each on one line. Long ones are cut around their first difference,
- * and a secret is masked.
+ * Returns a value as it was written and its clean form, each on one line. Long ones are cut around their first
+ * difference, and a secret is masked.
  * @param text the whole file
  * @param width the characters that both may have together
  */

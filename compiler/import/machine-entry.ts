@@ -117,7 +117,9 @@ export class HostEntryBuilder {
     return Object.keys(keys).length === 0 ? true : keys;
   }
 
-  /** @param position among the BEs and the compute node of the machine: only the first has StarRocks' ports by default */
+  /**
+   * @param position among the BEs and the compute node of the machine: only the first has StarRocks' ports by default
+   */
   private ports(server: ImportedServer, position: number): PlainMapping {
     const ports = bePortNames.map((name): [string, CleanValue | undefined] => {
       const port = this.value(server, [name, ...(PORT_SYNONYMS[name] ?? [])], schemaDefinitions[name]);

@@ -20,7 +20,8 @@ export function isIniInventory(text: string): boolean {
 
 /**
  * Reads an inventory as Ansible's plugin `ini` does. Unlike there, `;` may begin a comment behind a group or a machine.
- * @throws Unclear for a line that Ansible does not read either. A line may hold a password, so only its number is shown.
+ * @throws Unclear for a line that Ansible does not read either. A line may hold a password, so only its number is
+ * shown.
  */
 export function readIniInventory(text: string, ledger: ImportLedger): AnsibleInventory {
   const inventory = new AnsibleInventory(ledger);

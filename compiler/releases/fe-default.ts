@@ -3,9 +3,9 @@ import defaults from './fe-defaults.json' with { type: 'json' };
 import { RELEASE_SERIES } from './release-table.ts';
 
 /**
- * Default of each key of fe.conf, as ADMIN SHOW FRONTEND CONFIG prints it (Config.java of 2.5 to 3.5, FEs of 4.1 and 4.2). An
- * object has the series that changed the default. `*` stands for the FE's own folder, or for a value that it derives from
- * the machine.
+ * Default of each key of fe.conf, as ADMIN SHOW FRONTEND CONFIG prints it (Config.java of 2.5 to 3.5, FEs of 4.1 and
+ * 4.2). An object has the series that changed the default. `*` stands for the FE's own folder, or for a value that it
+ * derives from the machine.
  */
 const table: Readonly<Record<string, string | Readonly<Record<string, string>>>> = defaults;
 
@@ -34,7 +34,9 @@ export function isFeDefault(name: string, value: string, release: string): boole
   return byDefault === null ? null : matches(value, byDefault);
 }
 
-/** Returns the default as ADMIN SHOW FRONTEND CONFIG prints it; null if it is not known, or derived from the machine. */
+/**
+ * Returns the default as ADMIN SHOW FRONTEND CONFIG prints it; null if it is not known, or derived from the machine.
+ */
 export function feDefault(name: string, release: string): string | null {
   const byDefault = defaultOf(name, release);
   return byDefault?.startsWith('*') ? null : byDefault;

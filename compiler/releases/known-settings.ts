@@ -99,7 +99,9 @@ export const sqlVariableDefault = (name: string, release: string): string | unde
 /** A new cluster sets these itself, so `= DEFAULT` would give them another value than it has (GlobalStateMgr.java). */
 export const VARIABLES_SET_AT_FOUNDING: ReadonlyMap<string, string> = new Map([['enable_adaptive_sink_dop', 'true']]);
 
-/** SET GLOBAL refuses these: they are read-only, or belong to one session (GlobalVariable.java, SessionVariable.java). */
+/**
+ * SET GLOBAL refuses these: they are read-only, or belong to one session (GlobalVariable.java, SessionVariable.java).
+ */
 export const NON_GLOBAL_VARIABLES: ReadonlySet<string> = new Set([
   'version',
   'version_comment',

@@ -10,8 +10,8 @@ export interface ReleaseSeries {
   /** Day of the newest patch, ISO 8601. */
   readonly date: string;
   /**
-   * StarRocks promises patches for its three newest series, and older ones got some too. We take a series as ended if it
-   * got no patch for half a year while newer ones did.
+   * StarRocks promises patches for its three newest series, and older ones got some too. We take a series as ended if
+   * it got no patch for half a year while newer ones did.
    */
   readonly maintained: boolean;
   /** Major version of the JDK in the images. */
@@ -113,8 +113,8 @@ export const FIRST_RELEASE_WITH = {
 } as const;
 
 /**
- * The first patches whose FEs mask the keys in CREATE REPOSITORY, by series; later series do so from the beginning. Earlier
- * ones write them into their logs (pull request 67367, in the branches since January 2026).
+ * The first patches whose FEs mask the keys in CREATE REPOSITORY, by series; later series do so from the beginning.
+ * Earlier ones write them into their logs (pull request 67367, in the branches since January 2026).
  */
 export const FIRST_PATCHES_MASKING_KEYS: readonly string[] = ['3.5.12', '4.0.4'];
 

@@ -49,7 +49,10 @@ export function checkFolders(draft: ClusterDraft): SourceFinding[] {
   return checkEachHost(draft, host => checkHost(host, sandbox));
 }
 
-/** Returns the folder of a BE instance, where cluster.yaml names one for all of them: `/log/be`, `/log/be-1` …, `/log/be-cn`. */
+/**
+ * Returns the folder of a BE instance, where cluster.yaml names one for all of them: `/log/be`, `/log/be-1` …,
+ * `/log/be-cn`.
+ */
 export function folderOfInstance(folder: string | undefined, index: BeIndex): string | null {
   if (folder === undefined) return null;
   return index === 0 ? folder : `${folder}-${index}`;

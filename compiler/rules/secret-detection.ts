@@ -13,7 +13,10 @@ const isSecretKey = (name: string): boolean => secretName.test(name);
 export const ENV_NAME_PATTERN = '[A-Z_][A-Z0-9_]*';
 const variable = new RegExp(`^${ENV_NAME_PATTERN}$`);
 
-/** StarRocks' own keys are in lower case, so a secret with a name in capitals is an environment variable of the container. */
+/**
+ * StarRocks' own keys are in lower case, so a secret with a name in capitals is an environment variable of the
+ * container.
+ */
 export const isEnvVariableName = (name: string): boolean => variable.test(name);
 
 /** The lines of `fe_secrets` or `be_secrets` that belong into the conf file. */

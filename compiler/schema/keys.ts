@@ -56,7 +56,10 @@ export const resolveSchemaRef = (node: SchemaNode): SchemaNode =>
 export const schemaOfKey = ({ properties = {} }: SchemaNode, name: string): SchemaNode | undefined =>
   Object.hasOwn(properties, name) ? properties[name] : undefined;
 
-/** The kinds of mappings whose lines StarRocks reads. FEs read the properties of a storage volume as they read their conf file. */
+/**
+ * The kinds of mappings whose lines StarRocks reads. FEs read the properties of a storage volume as they read their
+ * conf file.
+ */
 export type ConfMappingKind = 'fe_conf' | 'be_conf' | 'volume';
 
 export const isConfMappingKind = (kind = ''): kind is ConfMappingKind =>

@@ -16,8 +16,8 @@ import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, sche
 import { guessFeRole, previewValue } from './suggestions.ts';
 
 /**
- * Reads mappings whose keys hold a part of their value, such as `{address:192.168.1.12}` or `192.168.1.12: { fe: none }`,
- * as they are meant, so that the mistake does not cause further errors.
+ * Reads mappings whose keys hold a part of their value, such as `{address:192.168.1.12}` or
+ * `192.168.1.12: { fe: none }`, as they are meant, so that the mistake does not cause further errors.
  * @returns the corrected file, and an error for each such mapping that shows what to write
  */
 export function repairEntries(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {

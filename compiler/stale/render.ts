@@ -60,7 +60,9 @@ function advice(differences: readonly FileDifference[], { out, cluster }: { out:
 /** Lines that we show of a longer list, before we count the rest. */
 const MAX_LISTED_LINES = 20;
 
-/** Renders the output of a compile: every change, with a single line for a new or removed machine, or for monitoring. */
+/**
+ * Renders the output of a compile: every change, with a single line for a new or removed machine, or for monitoring.
+ */
 export function renderWrittenFiles(differences: readonly FileDifference[], out: string): string {
   const lines = new Map<string, number>();
   for (const { path, kind } of differences) {

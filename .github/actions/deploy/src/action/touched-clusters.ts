@@ -8,8 +8,8 @@ import { createGitHubClient, type Env, gitHubApiUrl } from '../remote/github/cli
 
 /**
  * Returns the clusters that the commits since the last successful run of this workflow touch. The work of a run that
- * failed, or was cancelled or skipped, stays open in this way until a run has done it. Returns all clusters if the event
- * is no push, or if that run is not known.
+ * failed, or was cancelled or skipped, stays open in this way until a run has done it. Returns all clusters if the
+ * event is no push, or if that run is not known.
  * @param token may read the runs of the workflow (`actions: read`)
  */
 export async function touchedClusters(

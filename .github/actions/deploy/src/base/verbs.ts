@@ -22,7 +22,9 @@ interface Description {
   readonly isOneTask?: true;
   /** It previews a deploy, so the steps and refusals in its report are those of that deploy. */
   readonly isPreview?: true;
-  /** It runs unattended to find differences. Everything wrong or unknown counts as a difference, and not as a failure. */
+  /**
+   * It runs unattended to find differences. Everything wrong or unknown counts as a difference, and not as a failure.
+   */
   readonly watchesDrift?: true;
   /** It copies databases to or from the bucket of the backups. */
   readonly usesBucket?: true;
@@ -36,7 +38,9 @@ interface Description {
 
 const byHand = { kind: 'change', needsReason: true } as const;
 
-/** Everything that a run on machines can be asked for: each is a command, a mode of the Action, and a verb of `repair`. */
+/**
+ * Everything that a run on machines can be asked for: each is a command, a mode of the Action, and a verb of `repair`.
+ */
 const DESCRIPTIONS = {
   plan: {
     kind: 'plan',

@@ -79,7 +79,8 @@ async function readAnswer(
   const answered = new Promise<string | null>(resolve => {
     reader.once('line', resolve).once('close', () => resolve(null));
   });
-  // Write this only now that the terminal hides what is typed: a password manager types at once when it sees the question.
+  // Write this only now that the terminal hides what is typed: a password manager types at once when it sees the
+  // question.
   output.write(question);
   let missing = 'The input ended before an answer.';
   const giveUp = (why: string) => {

@@ -34,13 +34,13 @@ export interface CommandDefinition {
   /** `hidden`: only other programs call it, so `--help` leaves it out. */
   readonly group: CommandGroup | 'hidden';
   /**
-   * Makes `npm run NAME` a script, here and in the repository of every cluster, with these rows in the manual. People start
-   * a command without a script as `npm run repair -- NAME`.
+   * Makes `npm run NAME` a script, here and in the repository of every cluster, with these rows in the manual. People
+   * start a command without a script as `npm run repair -- NAME`.
    */
   readonly npmScript?: readonly [ManualRow, ...ManualRow[]];
   /**
-   * In a repository with several clusters, a person must choose one by default. `each`: the command changes no machine, so
-   * without a choice it runs once for each cluster. `new`: it writes a cluster file, which need not exist yet.
+   * In a repository with several clusters, a person must choose one by default. `each`: the command changes no machine,
+   * so without a choice it runs once for each cluster. `new`: it writes a cluster file, which need not exist yet.
    */
   readonly clusters?: 'each' | 'new';
   /** Declares the arguments and options. */

@@ -44,8 +44,8 @@ export interface NewClusterAnswers {
 const DEFAULT_DATA_FOLDER = '/opt/starrocks-ha';
 
 /**
- * Asks for what the options do not say, and proposes answers that the machines themselves give. A script is not asked, and
- * gets the defaults.
+ * Asks for what the options do not say, and proposes answers that the machines themselves give. A script is not asked,
+ * and gets the defaults.
  * @param folder whose name the cluster gets if the options name none
  */
 export async function askForNewCluster(options: NewClusterOptions, folder: string): Promise<NewClusterAnswers> {

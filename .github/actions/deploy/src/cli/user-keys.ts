@@ -50,7 +50,9 @@ async function loadIdentity(file: string, { socket, keys }: Agent): Promise<Keyr
   return new Keyring([key], unsupportedKeysBeside([file]));
 }
 
-/** As OpenSSH does: first keys of ssh-agent that are also in ~/.ssh, then its others, then those that only ~/.ssh has. */
+/**
+ * As OpenSSH does: first keys of ssh-agent that are also in ~/.ssh, then its others, then those that only ~/.ssh has.
+ */
 async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
   const paths = DEFAULTS.map(name => join(homedir(), '.ssh', name));
   const read = await Promise.all(paths.map(path => fileKey(path).catch((error: unknown) => error)));

@@ -70,8 +70,8 @@ function isErrorLine(line: string): boolean {
 }
 
 /**
- * Returns the lines of the last start that failed. If none is known to have failed, these are the lines of the last start
- * in which the process itself wrote something: the container may just have started again.
+ * Returns the lines of the last start that failed. If none is known to have failed, these are the lines of the last
+ * start in which the process itself wrote something: the container may just have started again.
  */
 function lastTrouble(text: string): string[] {
   const lines = linesSinceLastUp(cleanLogLines(text));

@@ -4,8 +4,8 @@ import { addressRanges } from './addresses.ts';
 import { padToWidth, type TextStyle, textWidth, truncateToWidth, wrapText } from './terminal-text.ts';
 
 /**
- * The cost of a machine's failure. `outage`: queries fail or may fail, at least for some tables. `loads`: queries go on, and loads
- * into some tables fail. `pause`: the cluster elects a leader first. `unknown`: the cost is not known.
+ * The cost of a machine's failure. `outage`: queries fail or may fail, at least for some tables. `loads`: queries go
+ * on, and loads into some tables fail. `pause`: the cluster elects a leader first. `unknown`: the cost is not known.
  */
 export type FailureSeverity = 'outage' | 'loads' | 'unknown' | 'pause' | 'none';
 

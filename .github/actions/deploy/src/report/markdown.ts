@@ -11,7 +11,8 @@ export function escapeMarkdown(text: string): string {
   return (
     visibleText(shortenText(text, MAX_TEXT_LENGTH))
       .replace(/[&<>`|*_~[\]#\\]|:(?=\/\/)|(?<=www)\./gi, character => `&#${character.charCodeAt(0)};`)
-      // GitHub decodes entities before it looks for mentions and emoji (`:a:` in `fd00::a:1`), so only a comment prevents them.
+      // GitHub decodes entities before it looks for mentions and emoji (`:a:` in `fd00::a:1`), so only a comment
+      // prevents them.
       .replace(/@|:(?=(?!\d{1,2}:)[\da-f]{1,4}:)/g, '$&<!-- -->')
   );
 }

@@ -13,10 +13,11 @@ import type { MachineState } from './machine-table.ts';
 /**
  * How a run ended. `converged`: a check found everything as declared. `unchanged`: a deploy had nothing to do, and
  * verified that. `changed`: a deploy did its steps and verified the result. `differs`: a plan or a check found
- * something to do, or a deploy has left something for a later run. `superseded`: main has a newer commit than the approved one, and nothing was touched. `locked`:
- * another run is changing the cluster, so differences mean nothing. `draining`: tablets are still leaving a BE, and a
- * later run removes it. `refused`: the run stopped before its first change. `failed`: the run stopped after it,
- * has left out a machine that does not work, or could not observe the cluster.
+ * something to do, or a deploy has left something for a later run. `superseded`: main has a newer commit than the
+ * approved one, and nothing was touched. `locked`: another run is changing the cluster, so differences mean nothing.
+ * `draining`: tablets are still leaving a BE, and a later run removes it. `refused`: the run stopped before its first
+ * change. `failed`: the run stopped after it, has left out a machine that does not work, or could not observe the
+ * cluster.
  */
 export type RunOutcome =
   | 'superseded'
@@ -123,7 +124,9 @@ export interface RunReport {
   readonly elsewhere?: readonly string[];
   readonly findings: readonly Deviation[];
   readonly problems: readonly Problem[];
-  /** Changes that are left for a later run, each with the reason and with what would allow it; absent if there are none. */
+  /**
+   * Changes that are left for a later run, each with the reason and with what would allow it; absent if there are none.
+   */
   readonly waiting?: readonly Problem[];
   /** One sentence each about things to know before the approval, such as an outage or a restart of the leader. */
   readonly dangers: readonly string[];

@@ -18,7 +18,9 @@ export interface UpdateDetails {
 
 export const updatePullRequestTitle = (to: string): string => `Update starrocks-ha to ${to}`;
 
-/** Renders the pull request of an update: what is new, what a person has to do, and what a deploy of it would restart. */
+/**
+ * Renders the pull request of an update: what is new, what a person has to do, and what a deploy of it would restart.
+ */
 export function updatePullRequestBody({
   from,
   to,

@@ -33,8 +33,8 @@ const POLL_MS = 200;
 const DAYS_POLL_MS = 1000;
 
 /**
- * Observes, asks the planner for the next steps, runs them, and repeats this until the planner says done. Remembers only
- * what no observation shows, such as the start time of a node before this run restarted it.
+ * Observes, asks the planner for the next steps, runs them, and repeats this until the planner says done. Remembers
+ * only what no observation shows, such as the start time of a node before this run restarted it.
  */
 export async function converge(
   desired: ClusterJson,

@@ -114,8 +114,8 @@ export class RowWriter {
 
   /**
    * Ends the writing, counts the rows and removes them. If some are missing, the tables stay for people to look at.
-   * @param limitMs how long to wait for rows that are missing, because StarRocks may show an acknowledged load some seconds
-   * later
+   * @param limitMs how long to wait for rows that are missing, because StarRocks may show an acknowledged load some
+   * seconds later
    */
   async finish(limitMs: number): Promise<WrittenRows> {
     clearInterval(this.#timer);

@@ -139,8 +139,8 @@ async function deletedOf(paths: readonly string[]): Promise<Set<string>> {
 }
 
 /**
- * Reads the commit that **Use this template** makes. GitHub is its committer, so it holds the template and nothing else,
- * also a state of it that was no release.
+ * Reads the commit that **Use this template** makes. GitHub is its committer, so it holds the template and nothing
+ * else, also a state of it that was no release.
  */
 async function copiedByGitHub(): Promise<TemplateCommit | null> {
   const { stdout } = await quiet`git log --max-parents=0 --format=${'%H %ce %s'} HEAD`;
@@ -203,7 +203,10 @@ function moveSchema(path: string): void {
   if (moved !== text) writeFileAtomically(path, Buffer.from(moved, 'latin1'));
 }
 
-/** Brings package-lock.json in step with package.json, so that `npm ci` works. npm asks its registry only for new packages. */
+/**
+ * Brings package-lock.json in step with package.json, so that `npm ci` works. npm asks its registry only for new
+ * packages.
+ */
 async function lockPackages(): Promise<void> {
   if (!existsSync('package.json')) return;
   // npm gives its own settings to programs that it starts, and this is another folder and command.

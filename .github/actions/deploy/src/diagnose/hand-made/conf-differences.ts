@@ -95,8 +95,8 @@ const maskedValue = (key: string, conf: ReadonlyMap<string, string>): string =>
   conf.has(key) && holdsSecret(key, conf.get(key) ?? '') ? 'a secret' : (conf.get(key) ?? 'unset');
 
 /**
- * Returns the JVM options that only the found conf has, such as those of Kerberos, agents and opened packages. Leaves out
- * the heap of an FE, and options that can be dropped without harm.
+ * Returns the JVM options that only the found conf has, such as those of Kerberos, agents and opened packages. Leaves
+ * out the heap of an FE, and options that can be dropped without harm.
  */
 export function extraJvmOptions(
   kind: 'fe' | 'be',

@@ -122,7 +122,8 @@ export class BucketRun {
 
   /**
    * Connects to the machines, and finds the leader.
-   * @throws DeployError E_NO_LEADER, or the reason why no machine was reached, or E_BACKUP if the keys would get into a log
+   * @throws DeployError E_NO_LEADER, or the reason why no machine was reached, or E_BACKUP if the keys would get into a
+   * log
    */
   async observe(): Promise<ClusterRows> {
     this.doing('observing');

@@ -57,7 +57,8 @@ const SNAPSHOT_LIMITS_NOTE =
 const VOLUME = sqlName('backup_volume');
 
 /**
- * Makes StarRocks write snapshots of a cluster whose data is on object storage into the bucket, about every half an hour.
+ * Makes StarRocks write snapshots of a cluster whose data is on object storage into the bucket, about every half an
+ * hour.
  * @throws SqlFailure without the keys
  */
 async function enableClusterSnapshots(sql: ClusterSql, settings: VolumeSettings, isByPath: boolean): Promise<void> {

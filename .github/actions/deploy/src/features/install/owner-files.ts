@@ -106,8 +106,8 @@ The [manual](${MANUAL_INDEX}) has a page for each topic. Begin with these:
 export const PACKAGE_JSON = 'package.json';
 
 /**
- * Adds a package.json with the commands that the repository lacks to the files of a release. The update of every earlier
- * release writes these files, and so brings commands that it has never heard of.
+ * Adds a package.json with the commands that the repository lacks to the files of a release. The update of every
+ * earlier release writes these files, and so brings commands that it has never heard of.
  * @param manifest the text of the repository's package.json, or null
  */
 export function withMissingScripts(release: ProgramRelease, manifest: string | null): ProgramRelease {

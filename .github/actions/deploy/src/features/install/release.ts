@@ -1,4 +1,6 @@
-/** The files of a release, without its program. `release-files` prints them as JSON, so each release can read the next. */
+/**
+ * The files of a release, without its program. `release-files` prints them as JSON, so each release can read the next.
+ */
 export interface ProgramRelease {
   readonly version: string;
   readonly changelog: string;

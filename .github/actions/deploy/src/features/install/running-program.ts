@@ -20,7 +20,9 @@ export function runningRelease(): ProgramRelease {
   });
 }
 
-/** Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT */
+/**
+ * Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT
+ */
 export function releaseForUpdate(): ProgramRelease {
   const release = withMovedPages(runningRelease(), readBytesIfExists('README.md')?.toString() ?? '');
   return withMissingScripts(release, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);

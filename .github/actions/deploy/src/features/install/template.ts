@@ -1,4 +1,6 @@
-/** A repository that was made from the template holds this whole project. This module tells its files from the owner's. */
+/**
+ * A repository that was made from the template holds this whole project. This module tells its files from the owner's.
+ */
 import { createHash } from 'node:crypto';
 import released from './released-files.json' with { type: 'json' };
 

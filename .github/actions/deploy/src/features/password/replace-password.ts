@@ -60,8 +60,8 @@ export const findPassword = (
   );
 
 /**
- * Gives the user the wanted password, through one FE for all. Only a new login proves success, because an answer may get
- * lost. Tries again while no FE leads.
+ * Gives the user the wanted password, through one FE for all. Only a new login proves success, because an answer may
+ * get lost. Tries again while no FE leads.
  * @throws DeployError if StarRocks refuses it, or the time limit ends
  */
 export async function replacePassword(
@@ -86,8 +86,8 @@ export async function replacePassword(
 }
 
 /**
- * Checks StarRocks' own rule for passwords, if the FE has it switched on (`enable_validate_password`). The FE itself can
- * apply it only to plain text, and it gets a hash.
+ * Checks StarRocks' own rule for passwords, if the FE has it switched on (`enable_validate_password`). The FE itself
+ * can apply it only to plain text, and it gets a hash.
  * @returns what `wanted` lacks, or null
  */
 export const passwordWeakness = (

@@ -91,8 +91,8 @@ export const ACCESS_CONDITIONS: readonly Condition[] = [
 ];
 
 /**
- * Returns whether the SSH user lacks the rights of root where a deploy needs them: to use Docker, to write the folders, or
- * to see whose ports are open. Every other problem of that machine may come from this one.
+ * Returns whether the SSH user lacks the rights of root where a deploy needs them: to use Docker, to write the folders,
+ * or to see whose ports are open. Every other problem of that machine may come from this one.
  */
 export const lacksRoot = (host: CompiledHost, { visitor, docker, disks, listeners }: ObservedMachine): boolean =>
   visitor === true &&

@@ -108,8 +108,8 @@ function quorumLost(desired: ClusterJson, truth: GroundTruth, steps: readonly St
 }
 
 /**
- * In a cluster that holds data, followers join one after the other. An FE with empty metadata registers itself if root has
- * no password.
+ * In a cluster that holds data, followers join one after the other. An FE with empty metadata registers itself if root
+ * has no password.
  */
 function joinTogether(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
   const { cluster, hosts } = truth.world;

@@ -15,7 +15,8 @@ import { type HostRow, hostRows } from './host-rows.ts';
 const SHOWN = 3;
 
 /**
- * Returns a plan in one clause, which every page begins with: `adds 192.168.1.13 as FE follower and BE; restarts no node`.
+ * Returns a plan in one clause, which every page begins with: `adds 192.168.1.13 as FE follower and BE; restarts no
+ * node`.
  * @param base the cluster as it runs; null if there is none
  */
 export function planHeadline(

@@ -144,8 +144,8 @@ function nextDue(v: ClusterView): ReachedMachine | undefined {
 }
 
 /**
- * Docker does not start containers again that were stopped on purpose. Nodes of the machine that reboots next stay down,
- * unless the cluster has no leader without them.
+ * Docker does not start containers again that were stopped on purpose. Nodes of the machine that reboots next stay
+ * down, unless the cluster has no leader without them.
  */
 function startRebooted(v: ClusterView, title: string, nodes: readonly ClusterNode[]): PlannerDecision | null {
   const next = v.rows === null ? undefined : nextDue(v)?.host;
@@ -247,7 +247,9 @@ function rank(v: ClusterView, { host: { address } }: ReachedMachine): number {
 
 const storing = (backends: readonly BeNode[]): BeNode[] => backends.filter(node => !holdsNoTablets(node));
 
-/** Names the outages that rebooting these nodes' machine causes in any order. Nodes that are down already do not count. */
+/**
+ * Names the outages that rebooting these nodes' machine causes in any order. Nodes that are down already do not count.
+ */
 function outagesOf(v: ClusterView, frontend: FeNode | undefined, backends: readonly BeNode[]): string[] {
   const votes = voterRows(v).some(row => row === frontend?.row) && frontend !== undefined && !isNodeDown(frontend);
   const lost = storing(backends).filter(node => !isNodeDown(node));

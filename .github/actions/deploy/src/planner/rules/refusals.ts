@@ -119,8 +119,8 @@ function unmetConditions(
 }
 
 /**
- * A condition for FEs matters only when an FE starts. To start nodes that are down without new files, only `deploy_dir` must
- * be writable: a broken data disk must not keep the other nodes of the machine down.
+ * A condition for FEs matters only when an FE starts. To start nodes that are down without new files, only `deploy_dir`
+ * must be writable: a broken data disk must not keep the other nodes of the machine down.
  */
 function tasksOf(host: CompiledHost, machine: ObservedMachine, on: Condition['on']): readonly MachineTask[] {
   const starts = nodeServicesOf(host).some(({ kind, name, digest }) => {

@@ -124,7 +124,9 @@ export function restartNextBackends(
   );
 }
 
-/** Restarts some of the compute nodes together, so that the others go on with queries: down and unhealthy ones first. */
+/**
+ * Restarts some of the compute nodes together, so that the others go on with queries: down and unhealthy ones first.
+ */
 function rollComputing(v: ClusterView, differ: readonly BeNode[], roll: RestartStrategy): PlannerDecision | null {
   const width = maxComputeNodesDown(v.backends.filter(isComputeNode).length);
   const together = differ.toSorted((a, b) => sicknessRank(v, b) - sicknessRank(v, a)).slice(0, width);
@@ -238,7 +240,9 @@ function rollFrontend(v: ClusterView, node: FeNode, roll: RestartStrategy): Plan
   return waitOrPostpone(v, node, reason, v.desired.timeouts.fe_ready);
 }
 
-/** For restarts that cause an outage in any order. The first node is down already, or cluster.yaml allows the outage. */
+/**
+ * For restarts that cause an outage in any order. The first node is down already, or cluster.yaml allows the outage.
+ */
 function restartWithOutage<N extends FeNode | BeNode>(
   v: ClusterView,
   nodes: readonly N[],

@@ -154,8 +154,8 @@ function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDec
 }
 
 /**
- * Removes tools that cluster.yaml no longer names, after the new ones run, and a proxy only when those that stay answer. Their
- * data stays.
+ * Removes tools that cluster.yaml no longer names, after the new ones run, and a proxy only when those that stay
+ * answer. Their data stays.
  */
 export function removeTools(v: ClusterView): PlannerDecision | null {
   const declared = new Set(placementsOf(v.desired.hosts).tools.map(({ key }) => key));

@@ -3,8 +3,8 @@ export const PROBE_STATEMENT_KINDS = ['be_reads', 'inserts', 'loads'] as const;
 export type ProbeStatementKind = (typeof PROBE_STATEMENT_KINDS)[number];
 
 /**
- * Failures and gaps that probes met while a run changed nodes. A kind of statement is absent if none was sent, as in all
- * records of releases before 0.4.0.
+ * Failures and gaps that probes met while a run changed nodes. A kind of statement is absent if none was sent, as in
+ * all records of releases before 0.4.0.
  */
 export interface ClientInterruption extends Readonly<Partial<Record<ProbeStatementKind, StatementStats>>> {
   /** Queries that were sent to FEs which should have answered. */

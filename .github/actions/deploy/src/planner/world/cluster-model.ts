@@ -227,7 +227,8 @@ function versionOf(
 }
 
 /**
- * Returns the machines that change with heartbeats: containers that answer become healthy, and members save the cluster id.
+ * Returns the machines that change with heartbeats: containers that answer become healthy, and members save the cluster
+ * id.
  * @param fresh BEs with their first heartbeat, by host
  */
 function changedMachines(

@@ -357,7 +357,9 @@ export function lostFolders({ machine, service }: ClusterNode): readonly string[
 
 export const hasLostData = (node: ClusterNode): boolean => lostFolders(node).length > 0;
 
-/** A running BE does not notice an emptied folder: it stays alive, and queries that read there fail (seen on a real BE). */
+/**
+ * A running BE does not notice an emptied folder: it stays alive, and queries that read there fail (seen on a real BE).
+ */
 export const runsWithoutData = (node: ClusterNode): boolean => node.answers === true && hasLostData(node);
 
 /** Whether the BE was a member of a cluster and its storage is empty: a disk is not mounted, or the data is lost. */

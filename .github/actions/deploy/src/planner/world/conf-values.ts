@@ -2,7 +2,9 @@ import { parseBooleanWord } from '#compiler/forms/value-kinds.ts';
 
 const NEWER_JAVA_OPTS = ['JAVA_OPTS_FOR_JDK_11', 'JAVA_OPTS_FOR_JDK_9_AND_LATER', 'JAVA_OPTS_FOR_JDK_9'];
 
-/** Returns the JVM options that the start script uses: the line for a later Java if there is one, else the general line. */
+/**
+ * Returns the JVM options that the start script uses: the line for a later Java if there is one, else the general line.
+ */
 export const javaOptionsOf = (conf: ReadonlyMap<string, string>): string =>
   [...NEWER_JAVA_OPTS, 'JAVA_OPTS'].map(name => conf.get(name)).find(text => text !== undefined) ?? '';
 
@@ -41,8 +43,8 @@ export const parseCompiledConf = (text: string, env: Variables): Map<string, str
   filledIn(assignments(text), env);
 
 /**
- * Reads a conf file that a person wrote, as the node does. Its start script takes the names in capitals. An FE reads the
- * others as Java's properties, and a BE or CN line by line (configbase.cpp).
+ * Reads a conf file that a person wrote, as the node does. Its start script takes the names in capitals. An FE reads
+ * the others as Java's properties, and a BE or CN line by line (configbase.cpp).
  */
 export function parseHandWrittenConf(kind: 'fe' | 'be' | 'cn', text: string, env: Variables): Map<string, string> {
   const isOfScript = ([name]: Setting): boolean => /^[A-Z][A-Z0-9_]*$/.test(name);

@@ -30,7 +30,10 @@ export function pendingDataMoves(service: FeService | BeService, machine: Observ
   });
 }
 
-/** Returns the new folders into which a person has moved the data of the node, and which its container does not mount yet. */
+/**
+ * Returns the new folders into which a person has moved the data of the node, and which its container does not mount
+ * yet.
+ */
 export function foldersMovedByHand({ service, machine }: Pick<ClusterNode, 'service' | 'machine'>): readonly string[] {
   if (machine?.brought === undefined) return [];
   const mounts = mountsOf(service, machine);

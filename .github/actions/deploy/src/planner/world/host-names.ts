@@ -133,7 +133,10 @@ function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | Ba
 
 const formOf = ({ host }: FrontendRow | BackendRow): string => (isNameAddress(host) ? 'a name' : 'an address');
 
-/** StarRocks renames neither compute nodes, observers nor BEs of a cluster on object storage: these hold no data of their own. */
+/**
+ * StarRocks renames neither compute nodes, observers nor BEs of a cluster on object storage: these hold no data of
+ * their own.
+ */
 const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
   'edit_log_port' in row ? row.role !== 'OBSERVER' : row.computes !== true && desired.shared_data === undefined;
 

@@ -220,8 +220,8 @@ export const machineOperations = {
     after: (machine, { service, settings }) => withContainer(machine, service, { changing: settings }),
   }),
   /**
-   * Move a conf file into place whose settings the running process has taken over, and record what the container now has.
-   * The host refuses if the process has started since it was observed.
+   * Move a conf file into place whose settings the running process has taken over, and record what the container now
+   * has. The host refuses if the process has started since it was observed.
    */
   settle: kind<OnProcess & { readonly digest: string; readonly path: string }>({
     text: 'saving the new settings of',
@@ -240,8 +240,8 @@ export const machineOperations = {
     after: (machine, { service, digest }) => withContainer(machine, service, { declines: digest }),
   }),
   /**
-   * Give the running container another memory limit, in bytes, and record that it counts for this digest. If its processes
-   * do not fit, or Docker refuses, record that it needs a restart instead.
+   * Give the running container another memory limit, in bytes, and record that it counts for this digest. If its
+   * processes do not fit, or Docker refuses, record that it needs a restart instead.
    */
   limitMemory: kind<OnContainer & { readonly digest: string; readonly bytes: number }>({
     text: 'changing the memory limit of',
@@ -260,8 +260,8 @@ export const machineOperations = {
     after: (machine, { service }) => withoutContainer(machine, service),
   }),
   /**
-   * Write a file `<folder>.retired` beside each data folder of a removed service, with the time and the run. The machine
-   * forgets that it was a member, so that a new node may start there with an empty folder.
+   * Write a file `<folder>.retired` beside each data folder of a removed service, with the time and the run. The
+   * machine forgets that it was a member, so that a new node may start there with an empty folder.
    */
   retire: kind<OnService & Folders>({
     text: 'retiring the data folders of',
@@ -301,7 +301,9 @@ export const machineOperations = {
     after: (machine, { folders, tablets }) => withCopies(machine, folders, 'near', tablets),
     between: (machine, { folders, tablets }) => [withCopies(machine, folders, 'begun', tablets)],
   }),
-  /** Stop the node, copy what is missing in the new folders, and compare all. If that fails, the node runs on as it was. */
+  /**
+   * Stop the node, copy what is missing in the new folders, and compare all. If that fails, the node runs on as it was.
+   */
   moveData: kind<OnService & { readonly expects: string | null; readonly folders: readonly DataMove[] } & Stops>({
     text: 'moving the data of',
     stops: true,

@@ -10,7 +10,9 @@ import { withoutEndedProcesses } from './setting-drift.ts';
 import { type BlacklistStatement, type SqlStatement, statementKind } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 
-/** Everything that a run can do. Two tables have one entry for each kind: machine-operations.ts and sql-operations.ts. */
+/**
+ * Everything that a run can do. Two tables have one entry for each kind: machine-operations.ts and sql-operations.ts.
+ */
 export type Operation = MachineOperation | { readonly kind: 'sql'; readonly statement: SqlStatement };
 
 /** Statements that name a node, and nothing else. */

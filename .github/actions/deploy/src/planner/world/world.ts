@@ -86,7 +86,10 @@ export interface SettingDrift {
 }
 
 export interface MemoryChange {
-  /** The limit of the container now and as declared, in bytes; 0 for none. Equal if only the heap or `mem_limit` changes. */
+  /**
+   * The limit of the container now and as declared, in bytes; 0 for none. Equal if only the heap or `mem_limit`
+   * changes.
+   */
   readonly before: number;
   readonly after: number;
   /** Digest of the container that needs this limit and nothing else; absent if more differs. */
@@ -213,8 +216,8 @@ export interface KeepalivedState {
 }
 
 /**
- * A copy of the data of a node that moves to another folder. `fe` and `be` describe the data that the node works with, in
- * the old folder, until its container mounts the copy.
+ * A copy of the data of a node that moves to another folder. `fe` and `be` describe the data that the node works with,
+ * in the old folder, until its container mounts the copy.
  */
 export interface DataCopy {
   /** The new folder. */
@@ -301,8 +304,8 @@ export interface HandMadeContainer {
   /** Extra entries that Docker writes into the container's /etc/hosts, as `name:address`; absent if there are none. */
   readonly extra_hosts?: readonly string[];
   /**
-   * Folders of the machine with its metadata or data; null for one inside the container. Absent if its conf file could not
-   * be read.
+   * Folders of the machine with its metadata or data; null for one inside the container. Absent if its conf file could
+   * not be read.
    */
   readonly data?: readonly (string | null)[];
   /** The fe.conf or be.conf that the process uses; null if it could not be read. */
@@ -403,7 +406,9 @@ export interface ClusterRows {
   /** Addresses of all FEs that were the leader at some time during this run. */
   readonly led?: readonly string[];
   readonly frontends: readonly FrontendRow[];
-  /** Addresses by name, as the machine of an FE looks them up. Asked only if a node has another address than declared. */
+  /**
+   * Addresses by name, as the machine of an FE looks them up. Asked only if a node has another address than declared.
+   */
   readonly names?: Readonly<Record<string, string>>;
   /** The rows of SHOW BACKENDS, followed by those of SHOW COMPUTE NODES. */
   readonly backends: readonly BackendRow[];
@@ -423,7 +428,10 @@ export interface ClusterRows {
   /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
   readonly wide_tables?: readonly HighReplicaTable[];
   readonly replicas?: number | null;
-  /** Why StarRocks does not copy tablets now, in its own words. Observed only while a BE drains; absent if it says nothing. */
+  /**
+   * Why StarRocks does not copy tablets now, in its own words. Observed only while a BE drains; absent if it says
+   * nothing.
+   */
   readonly clone_error?: string;
   /** Root still logs in without a password, although one is configured. */
   readonly root_open: boolean;
@@ -431,7 +439,9 @@ export interface ClusterRows {
   readonly user_missing?: boolean;
   /** null if the cluster has none yet; absent if cluster.yaml declares none, or if it could not be read. */
   readonly volume?: StorageVolume | null;
-  /** Global variables that cluster.yaml names, or once named. Absent if there are none, or if they could not be read. */
+  /**
+   * Global variables that cluster.yaml names, or once named. Absent if there are none, or if they could not be read.
+   */
   readonly variables?: Readonly<Record<string, GlobalVariable>>;
 }
 

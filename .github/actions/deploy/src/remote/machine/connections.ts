@@ -22,8 +22,8 @@ interface Options {
 const OUTPUT_BYTES = 16 * 2 ** 20;
 
 /**
- * The machines of a run as SSH reaches them. A lost connection is replaced only after `disconnect`, because the run's lock
- * on that machine has ended with it.
+ * The machines of a run as SSH reaches them. A lost connection is replaced only after `disconnect`, because the run's
+ * lock on that machine has ended with it.
  */
 export class Connections {
   readonly #options: Options;

@@ -347,8 +347,8 @@ const unreadableDataError = (host: CompiledHost, paths: readonly string[]): Depl
   });
 
 /**
- * Returns whether this process runs on the machine with that boot id, maybe in a container. Containers share the id, and
- * it is the same whatever address or bastion leads to the machine.
+ * Returns whether this process runs on the machine with that boot id, maybe in a container. Containers share the id,
+ * and it is the same whatever address or bastion leads to the machine.
  */
 function isThisMachine(bootId: string): boolean {
   try {

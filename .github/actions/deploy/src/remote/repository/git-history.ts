@@ -14,7 +14,10 @@ export const gitPathInGenerated = (generated: string, path: string): string =>
 /** The maximum number of commits that one search reads. */
 export const MAX_HISTORY_COMMITS = 20;
 
-/** Returns the commits that have changed this path in the compiled folder, newest first. @param how a filter of `git log` */
+/**
+ * Returns the commits that have changed this path in the compiled folder, newest first. @param how a filter of
+ * `git log`
+ */
 export async function commitsChanging(
   generated: string,
   path: string,

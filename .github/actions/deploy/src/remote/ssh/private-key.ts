@@ -101,8 +101,8 @@ function parsePrivateKey(given: string, passphrase: string | null): ParsedKey {
 const WHOLE_KEY = /(-----BEGIN [A-Z ]+-----)(.*?)(-----END [A-Z ]+-----)/s;
 
 /**
- * Repairs what pasting and saving do to a key: other line ends, `\n` written out, quotes or a variable's name around it,
- * indentation, base64 or UTF-16 around the file, blanks for newlines, dashes that a word processor joined.
+ * Repairs what pasting and saving do to a key: other line ends, `\n` written out, quotes or a variable's name around
+ * it, indentation, base64 or UTF-16 around the file, blanks for newlines, dashes that a word processor joined.
  */
 function repairPastedKey(given: string): string {
   const text = decodeIfBase64(plainText(given));

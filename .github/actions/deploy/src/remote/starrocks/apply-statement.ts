@@ -57,8 +57,8 @@ export async function applyStatement(
 }
 
 /**
- * Asks the leader to hand over to a follower. Never fails, because a leader that stops without it costs only an election.
- * Clusters with shared data do not have the statement.
+ * Asks the leader to hand over to a follower. Never fails, because a leader that stops without it costs only an
+ * election. Clusters with shared data do not have the statement.
  */
 export async function handLeadershipOver(
   access: SqlAccess,

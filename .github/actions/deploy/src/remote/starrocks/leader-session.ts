@@ -47,7 +47,8 @@ export class LeaderSession {
   readonly #options: LeaderSessionOptions;
   readonly #session = new SqlSession({
     logIn: () => this.#logInToLeader(),
-    // A mistyped statement must not cost the session. A connection that has ended is replaced before the next statement.
+    // A mistyped statement must not cost the session. A connection that has ended is replaced before the next
+    // statement.
     disconnectsAfter: () => false,
   });
   readonly #settings: string[] = [];

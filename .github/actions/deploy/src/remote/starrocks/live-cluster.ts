@@ -129,7 +129,9 @@ export class LiveCluster {
     return known(withDeclaredAddresses(all, this.#desired.hosts));
   }
 
-  /** Looks up the names of nodes that are registered otherwise than declared, on the machine of the FE that answered. */
+  /**
+   * Looks up the names of nodes that are registered otherwise than declared, on the machine of the FE that answered.
+   */
   async #namesIn({ asked, frontends, backends }: ClusterRows): Promise<Pick<ClusterRows, 'names'>> {
     const declared = new Set(this.#desired.hosts.map(({ address }) => address));
     const others = [...frontends, ...backends].map(row => row.host).filter(host => !declared.has(host));
@@ -414,7 +416,9 @@ export class LiveCluster {
     await Promise.all(changes);
   }
 
-  /** Checks from this machine whether StarRocks can keep its data on the object storage. @throws DeployError E_STORAGE */
+  /**
+   * Checks from this machine whether StarRocks can keep its data on the object storage. @throws DeployError E_STORAGE
+   */
   async checkVolume(ask: MachineRoute): Promise<void> {
     const { volume, timeoutMs } = this.#options;
     if (volume !== undefined) await checkStorage(ask, volume, { key: 'shared_data', timeoutMs });

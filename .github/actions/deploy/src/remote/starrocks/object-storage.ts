@@ -186,7 +186,10 @@ export const isTransientResponse = ({ status, body }: StorageResponse): boolean 
 /** Pauses between retries while a person waits for the first result. */
 export const SHORT_RETRY_PAUSES_MS: readonly number[] = [100, 300, 900];
 
-/** Returns `NoSuchBucket: The specified bucket does not exist`. The rest of an S3 error quotes the request, with the key's id. */
+/**
+ * Returns `NoSuchBucket: The specified bucket does not exist`. The rest of an S3 error quotes the request, with the
+ * key's id.
+ */
 export const storageErrorText = ({ body }: StorageResponse): string =>
   ['Code', 'Message']
     .flatMap(name => new RegExp(`<${name}>([^<]{1,300})`).exec(body)?.slice(1) ?? [])

@@ -41,7 +41,9 @@ interface Timing {
   readonly pollMs: number;
 }
 
-/** Waits for the loads that began before a BE left or came back. A BE itself waits only for those that it coordinates. */
+/**
+ * Waits for the loads that began before a BE left or came back. A BE itself waits only for those that it coordinates.
+ */
 export class LoadWaiter {
   readonly #timing: Timing;
   /** Transactions that have outlasted one wait, so that they hold up no second BE. */

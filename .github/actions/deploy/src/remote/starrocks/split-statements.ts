@@ -32,7 +32,10 @@ const PART = new RegExp(
   'g',
 );
 
-/** Splits what a person has typed into statements. StarRocks knows no `#` comments, so they are left out, as `mysql` does. */
+/**
+ * Splits what a person has typed into statements. StarRocks knows no `#` comments, so they are left out, as `mysql`
+ * does.
+ */
 export function splitStatements(text: string): SplitInput {
   const statements: TypedStatement[] = [];
   let begin = 0;

@@ -8,15 +8,15 @@ interface SqlSessionOptions<Connection> {
   /** Statements that each new connection gets first. */
   readonly settings?: readonly string[];
   /**
-   * Returns true if the connection is to be closed after this failure, so that the next call logs in again. Default: after
-   * every failure that is not an answer of StarRocks.
+   * Returns true if the connection is to be closed after this failure, so that the next call logs in again. Default:
+   * after every failure that is not an answer of StarRocks.
    */
   readonly disconnectsAfter?: (error: unknown) => boolean;
 }
 
 /**
- * A session with StarRocks that outlives its connections: it logs in when it has none, and gives each new connection the
- * same settings. It never repeats a statement unless the caller asks for that with `retrying`.
+ * A session with StarRocks that outlives its connections: it logs in when it has none, and gives each new connection
+ * the same settings. It never repeats a statement unless the caller asks for that with `retrying`.
  */
 export class SqlSession<Connection extends SqlConnection = SqlConnection> {
   readonly #options: SqlSessionOptions<Connection>;

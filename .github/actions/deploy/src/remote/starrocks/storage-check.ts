@@ -19,9 +19,9 @@ import {
 import type { VolumeSettings } from './storage-volume.ts';
 
 /**
- * Proves from a machine that StarRocks can keep its data at the location, because StarRocks itself accepts one that does not
- * exist. With the keys of an S3 service, writes, reads and deletes a small object. Otherwise only asks whether the
- * service, and with S3 the bucket, is there.
+ * Proves from a machine that StarRocks can keep its data at the location, because StarRocks itself accepts one that
+ * does not exist. With the keys of an S3 service, writes, reads and deletes a small object. Otherwise only asks whether
+ * the service, and with S3 the bucket, is there.
  * @throws DeployError E_STORAGE
  */
 export async function checkStorage(

@@ -34,8 +34,8 @@ interface VolumeShown extends StorageVolume {
 }
 
 /**
- * Returns the default volume. While there is none, returns the one that this tool has created, or else one at the wanted
- * location. null: there is no such volume.
+ * Returns the default volume. While there is none, returns the one that this tool has created, or else one at the
+ * wanted location. null: there is no such volume.
  */
 export async function readVolume(sql: SqlConnection, settings: VolumeSettings): Promise<StorageVolume | null> {
   const found = await findVolume(sql, settings);
@@ -65,7 +65,8 @@ async function findVolume(sql: SqlConnection, settings: VolumeSettings): Promise
 
 /**
  * Returns the endpoint of an S3 service with `http://` or `https://`. Where it has neither, nodes ask by HTTP, as in
- * StarRocks' quick start (`minio:9000`), but an FE of 4.1.2 or later that tries the volume asks by HTTPS (Hadoop's S3A).
+ * StarRocks' quick start (`minio:9000`), but an FE of 4.1.2 or later that tries the volume asks by HTTPS (Hadoop's
+ * S3A).
  */
 export const endpointWithScheme = (endpoint: string, properties: VolumeSettings['properties']): string =>
   /^https?:\/\//i.test(endpoint)
@@ -102,8 +103,8 @@ const clearedProperties = (shown: VolumeShown['shown']): Record<string, string> 
   );
 
 /**
- * StarRocks shows keys only while it uses them. Up to version 0.2.0, this tool gave keys to a volume and left an instance
- * profile on, which wins.
+ * StarRocks shows keys only while it uses them. Up to version 0.2.0, this tool gave keys to a volume and left an
+ * instance profile on, which wins.
  */
 const ignoresKeys = (shown: VolumeShown['shown'], { properties, secrets }: VolumeSettings): boolean =>
   'aws.s3.use_instance_profile' in shown &&

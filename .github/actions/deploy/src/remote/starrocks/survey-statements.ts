@@ -46,7 +46,9 @@ export function parseChangedBeSettings(rows: readonly SqlRow[]): Record<string, 
   return found;
 }
 
-/** The BE prints `1` where its default is written as `1.0`, prints lists without blanks, and fills in its own folder. */
+/**
+ * The BE prints `1` where its default is written as `1.0`, prints lists without blanks, and fills in its own folder.
+ */
 function isDefaultValue(value: string, written: string): boolean {
   // StarRocks' common.sh sets that variable.
   const byDefault = written.replace('${UDF_RUNTIME_DIR}', `${HOME}/lib/udf-runtime`);

@@ -38,8 +38,8 @@ export const rowsInUtc = (rows: readonly SqlRow[], zone: number): SqlRow[] =>
   );
 
 /**
- * Reads the answers to SHOW FRONTENDS, SHOW BACKENDS and SHOW COMPUTE NODES, with their times in UTC. Each answer has its own
- * zone, because another FE, of another release, may have become leader between them.
+ * Reads the answers to SHOW FRONTENDS, SHOW BACKENDS and SHOW COMPUTE NODES, with their times in UTC. Each answer has
+ * its own zone, because another FE, of another release, may have become leader between them.
  * @param now milliseconds since the epoch, by the cluster's clocks
  */
 export function parseMembersInUtc(fes: readonly SqlRow[], bes: readonly SqlRow[], cns: readonly SqlRow[], now: number) {

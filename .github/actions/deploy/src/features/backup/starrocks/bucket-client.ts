@@ -102,8 +102,8 @@ export class BucketClient {
   }
 
   /**
-   * Yields the objects whose names begin with `folder` and `begin`, up to a thousand at a time, in the order of their names.
-   * Their names are without `folder`. The next page is on its way while the caller works.
+   * Yields the objects whose names begin with `folder` and `begin`, up to a thousand at a time, in the order of their
+   * names. Their names are without `folder`. The next page is on its way while the caller works.
    */
   async *objects(folder: string, begin = ''): AsyncGenerator<StoredObject[]> {
     const cut = this.#base.length + folder.length;

@@ -123,7 +123,9 @@ export interface PartitionRef {
 /** Types whose values always print the same. Aggregated floats do not, because their sum depends on the order. */
 const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date|datetime|char|varchar)\b/i;
 
-/** Compares the values of two partitions by a checksum. @returns null if that cannot be done within the limit of a query */
+/**
+ * Compares the values of two partitions by a checksum. @returns null if that cannot be done within the limit of a query
+ */
 export async function haveSameValues(sql: ClusterSql, one: PartitionRef, other: PartitionRef): Promise<boolean | null> {
   const columns = await columnsOf(sql, one);
   const others = await columnsOf(sql, other);

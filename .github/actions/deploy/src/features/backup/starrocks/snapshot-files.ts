@@ -230,7 +230,9 @@ export async function checkSnapshotFiles(
 /** Returns the table's folder in an object's name, such as `__ss_content/__db_10088/__tbl_10623/`. */
 const tableFolderOf = (name: string): string => /^.*?\/__tbl_\d+\//.exec(name)?.[0] ?? '';
 
-/** Compares the folder of a backup with its manifest. @returns a clause for each object that is not as it was written */
+/**
+ * Compares the folder of a backup with its manifest. @returns a clause for each object that is not as it was written
+ */
 export async function checkBackupFolder(
   bucket: BackupBucket,
   { name, objects = [] }: BackupManifest,

@@ -69,8 +69,8 @@ export function jobProgress(job: SqlRow, isStill: boolean): JobProgress {
 export const unfinishedTasks = ({ UnfinishedTasks: tasks = '' }: SqlRow): string[] => tasks.match(/\d+(?==)/g) ?? [];
 
 /**
- * Returns the errors of the tasks that a job waits for. Its row has `[11371: text], [11372: text]`, and keeps the error of a
- * task that has succeeded since.
+ * Returns the errors of the tasks that a job waits for. Its row has `[11371: text], [11372: text]`, and keeps the error
+ * of a task that has succeeded since.
  */
 export function taskErrors(job: SqlRow): string[] {
   const unfinished = new Set(unfinishedTasks(job));

@@ -125,8 +125,8 @@ function changeOf({ world }: ClusterView, node: ClusterNode): LiveChange | null 
 const isChanging = ({ changing = [] }: Container): boolean => changing.length > 0;
 
 /**
- * Only root may change settings of BEs unless somebody has granted it (ColumnPrivilege.java), and a session reaches only the
- * nodes of its own warehouse.
+ * Only root may change settings of BEs unless somebody has granted it (ColumnPrivilege.java), and a session reaches
+ * only the nodes of its own warehouse.
  */
 const mayUpdate = ({ desired }: ClusterView, { raw }: NonNullable<ClusterNode['row']>): boolean =>
   desired.user === undefined && /^(default_warehouse)?$/.test(raw['WarehouseName'] ?? '');
