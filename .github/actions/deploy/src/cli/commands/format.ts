@@ -5,7 +5,7 @@ import { OPTION } from '../options.ts';
 export const FORMAT_COMMAND: CommandDefinition = {
   name: 'format',
   summary: 'write values of cluster.yaml in their clean form; comments and layout stay',
-  group: 'program',
+  group: 'describe',
   npmScript: [
     {
       does: 'rewrites the values of `cluster.yaml` in their [clean form](values.md#format-the-file), such as `64G` for `64 GiB`',
