@@ -14,7 +14,7 @@ export interface CompileResult {
   readonly files: ReadonlyMap<string, EmittedFile> | null;
   readonly clusterJson: ClusterJson | null;
   readonly diagnostics: readonly Diagnostic[];
-  /** The values and characters that were written in another form, each with the clean form that was read instead. */
+  /** The values and characters that were normalized, each with the canonical spelling that was read instead. */
   readonly taken: readonly NormalizedValue[];
 }
 

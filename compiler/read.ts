@@ -47,7 +47,7 @@ export interface ClusterReading {
   readonly root?: YamlNode;
   /** In the order of the file. */
   readonly diagnostics: Diagnostic[];
-  /** The values and characters that were written in another form, each with the clean form that was read instead. */
+  /** The values and characters that were normalized, each with the canonical spelling that was read instead. */
   readonly taken: readonly NormalizedValue[];
 }
 

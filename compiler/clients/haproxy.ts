@@ -13,7 +13,9 @@ const NAME = 'starrocks-haproxy';
 /** Where the image looks for its configuration. */
 const CONFIG = '/usr/local/etc/haproxy';
 
-/** On some machines, Docker starts no container with more open files than `ulimits` says. */
+/**
+ * HAProxy's limit of open files, capped by `ulimits`: on some machines, Docker starts no container with a higher one.
+ */
 const openFilesLimit = ({ nofile }: Host['ulimits']): number => Math.min(50_000, nofile);
 
 /** Returns the HAProxy service of the host; none if the host is not in `clients.hosts`. */
@@ -36,12 +38,14 @@ export const haproxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, 
         ],
       ];
 
-/** Returns the files that HAProxy mounts. Those that name no service are reloaded on a change, without a restart. */
+/**
+ * Returns the files that HAProxy mounts. A file that lists no service is reloaded when it changes, without a restart.
+ */
 export function haproxyFiles(cluster: Cluster, { address: own, proxy }: Host): MountedFile[] {
   if (proxy === null) return [];
 
-  // With a moving address, list no other proxies, so that HAProxy closes its connections when it stops. It must do so
-  // before the address moves, or their clients would wait for ever for an answer.
+  // With a virtual IP (`clients.address`), list no other proxies, so that HAProxy closes its connections when it stops.
+  // They must close before the IP moves to another machine, or their clients would wait for ever for an answer.
   const others = proxy.address === null ? proxy.hosts.filter(host => host !== own) : [];
   return [
     mountedFile('conf/haproxy/follow-loads.lua', followLoads),

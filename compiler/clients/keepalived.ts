@@ -8,7 +8,10 @@ import { haproxyHealthUrl } from './haproxy.ts';
 const NAME = 'starrocks-keepalived';
 const CONFIG = '/etc/starrocks-keepalived';
 
-/** Returns the container that moves the address of clients; none on other hosts, and none without such an address. */
+/**
+ * Returns the keepalived service, which moves the clients' virtual IP between machines. Returns none on a host without
+ * HAProxy, or if there is no such IP.
+ */
 export const keepalivedServices = ({ proxy }: Host): (readonly [ToolName, ComposeService])[] =>
   proxy === null || proxy.address === null
     ? []

@@ -75,7 +75,7 @@ export const declaredClusterName = (text: string): string | null =>
 
 /** Reads the other clusters of the repository to which this cluster file belongs, without those that have errors. */
 export function otherClusters(clusterFile: string): OtherCluster[] {
-  // A file of another name can be a draft of any of them.
+  // Skip the comparison for a file that is not named like a cluster file: it may be a draft of any of the clusters.
   if (!isClusterFile(basename(clusterFile))) return [];
   const folder = dirname(resolve(clusterFile));
   return findClusters(enclosingClusterFolder(folder)?.top ?? folder)

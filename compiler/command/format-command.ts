@@ -1,4 +1,4 @@
-/** Writes the clean form of each value into the cluster file. */
+/** The `format` command: rewrites each value of the cluster file in its canonical spelling, the "clean form". */
 
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -63,7 +63,9 @@ function importYaml(file: string, release: string | null, target: ImportTarget):
   return 0;
 }
 
-/** Shows a text that does not compile too, so that a person can finish it by hand. */
+/**
+ * Returns the error for a failed import. It includes the draft that does not compile, for a person to finish by hand.
+ */
 function refusalOf({ draft }: ImportFailure, sentences: readonly string[]): CompilerRefusal {
   const ofDraft = [
     '',
@@ -76,7 +78,10 @@ function refusalOf({ draft }: ImportFailure, sentences: readonly string[]): Comp
   );
 }
 
-/** @throws Refusal if the file exists and may not be written over */
+/**
+ * Protects an existing cluster file from an import.
+ * @throws CompilerRefusal if the file exists and may not be overwritten
+ */
 export function refuseExistingTarget({ out, force }: ImportTarget): void {
   if (out !== '-' && force !== true && existsSync(out))
     throw new CompilerRefusal(`${out} exists. Write over it with --force, or print with --out -.`);

@@ -10,9 +10,7 @@ import { nearestMatch } from '../diagnostics/nearest.ts';
  */
 type Env = Readonly<Record<string, string | undefined>>;
 
-/**
- * Each name that npm knows or finds in its settings, with its value; the flags of this command line are not among them.
- */
+/** npm's configuration by name, without the flags of the current command line. */
 type Settings = Readonly<Record<string, unknown>>;
 
 /**
@@ -89,8 +87,8 @@ const isTyped = ({ long }: Option, words: readonly string[]): boolean =>
   words.some(word => word === long || word.startsWith(`${long}=`));
 
 /**
- * `--dryrun` must not start a deploy, nor `--simulate`. npm 12 refuses flags that nobody knows, so only older ones pass
- * them on.
+ * Whether a flag that npm kept may be a mistyped option: `--dryrun` or `--simulate` must not start a deploy. npm 12
+ * refuses unknown flags, so this matters only for older versions.
  */
 function mayBeMistyped(command: Command, name: string, value: string, env: Env): boolean {
   if (value === '' || !(Number.parseInt(env['npm_config_npm_version'] ?? '', 10) < 12)) return false;

@@ -66,7 +66,10 @@ interface Service {
   readonly name: ServiceName;
   /** Reference with tag or digest, as Compose gets it. */
   readonly image: string;
-  /** SHA-256 over the rendered service definition, its mounted files and its env without identity keys. */
+  /**
+   * SHA-256 over the service's rendered Compose entry, its mounted files, and its env without the variables that only
+   * tell a new node how to join.
+   */
   readonly digest: string;
   readonly folders: readonly MountedFolder[];
   /** Further ports that the conf file opens, such as `arrow_flight_port`; absent if there are none. */
@@ -180,7 +183,9 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly images_over_ssh?: true;
   /** Absent if the machines pull with their own Docker login. */
   readonly registry_login?: RegistryLogin;
-  /** For how long StarRocks waits for a BE that is down before it copies its tablets. Absent for 900. */
+  /**
+   * For how long StarRocks waits for a BE that is down before it rebuilds that BE's replicas elsewhere. Absent for 900.
+   */
   readonly be_awaited_seconds?: number;
   /** In the order of cluster.yaml. */
   readonly hosts: readonly CompiledHost[];

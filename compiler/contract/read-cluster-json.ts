@@ -7,7 +7,7 @@ import { jsonField, jsonList } from './unchecked-json.ts';
 
 export type ClusterJsonReading =
   | { readonly cluster: ClusterJson; readonly problems?: never }
-  /** At least one sentence. */
+  /** `problems` has at least one sentence. */
   | { readonly cluster: null; readonly problems: readonly string[] };
 
 let validateClusterJson: ValidateFunction<ClusterJson> | undefined;

@@ -15,7 +15,10 @@ import { maskUrlPasswords } from './sanitize.ts';
 /** Returns a line of the file, counted from 1, with stars from its first secret on. */
 export type MaskedLineReader = (number: number) => string;
 
-/** @param diagnostics all diagnostics of the file */
+/**
+ * Returns a function that reads lines of the file with their secrets masked.
+ * @param diagnostics all diagnostics of the file
+ */
 export function maskSecrets(lines: readonly string[], diagnostics: readonly Diagnostic[]): MaskedLineReader {
   const reported = diagnostics.filter(({ code }) => SECRET_CODES.has(code));
   const parents = parentsOf(lines);
@@ -73,7 +76,7 @@ function secretValueStart(line: string): number {
 const isFileWithSecret = (text: string): boolean =>
   fileTextHasSecret(text) || findAlertmanagerSecret(text) !== undefined;
 
-/** A word with `=` is left to `secretValueStart`, which keeps its name readable. */
+/** Whether a word looks like a secret. A word with `=` is left to `secretValueStart`, which keeps its name readable. */
 const hasFormOfSecret = (word: string): boolean =>
   (!word.includes('=') && holdsSecret('', word)) || maskUrlPasswords(word) !== word;
 
@@ -90,7 +93,10 @@ function secretsMappingLeakStart(line: string): number {
 /** Skips comments, keys and GitHub expressions, and captures any other word. */
 const VALUE = /(?<=^|\s)#.*|[\w.-]+["']?\s*:(?!\S)|\$\{\{[^}]*\}\}|\$?([^\s"',{}[\]$]+)/g;
 
-/** Where only names of variables belong, any other value may be the secret itself. */
+/**
+ * Returns the offset of the first value that is not a variable name. Where only such names belong, any other value may
+ * be the secret itself.
+ */
 const firstNonVariable = (text: string): number =>
   firstMatch(text, VALUE, ([, word = '-']) => word !== '-' && !isSafeVariableName(word));
 

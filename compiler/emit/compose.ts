@@ -21,7 +21,9 @@ export type ComposeService = Readonly<Record<string, unknown>>;
 
 type Services = readonly (readonly [ServiceName, ComposeService])[];
 
-/** Returns the services of a host. Hosts of the same shape have the same ones, because .env holds all differences. */
+/**
+ * Returns the Compose services of a host. Similar hosts get identical ones, because .env holds their differing values.
+ */
 export const composeServices = (host: Host): Services => [
   ...(host.fe === null ? [] : [['starrocks-fe', feService(host, host.fe)] as const]),
   ...host.be.map(be => [beServiceName(be.index), beService(host, be)] as const),
@@ -34,7 +36,10 @@ const HEADER = `# ${GENERATED_NOTICE}
 export const composeText = (services: Services): string =>
   `${HEADER}${stringify({ services: Object.fromEntries(services) }, { lineWidth: 0, aliasDuplicateObjects: false })}`;
 
-/** @param service name of the service's folder in state/, where the deploy writes its secrets */
+/**
+ * Returns a container's command: the entrypoint, behind the wrapper scripts that it needs.
+ * @param service name of the service's folder in state/, where the deploy writes its secrets
+ */
 function command(
   entrypoint: string,
   service: string,
@@ -55,7 +60,10 @@ function command(
   ];
 }
 
-/** Docker would make an empty folder of a file that is missing on the machine, so Compose must refuse it. */
+/**
+ * Returns the Compose volumes for extra files. Compose must refuse a file that is missing on the machine, because
+ * Docker would create an empty folder in its place.
+ */
 export const composeVolumes = (files: readonly ContainerFile[]): readonly unknown[] =>
   files.map(({ source, target, text }) =>
     text === null ? { type: 'bind', source, target, bind: { create_host_path: false } } : `${source}:${target}:ro`,
@@ -65,10 +73,11 @@ function settings(host: Host, kind: 'fe' | 'be'): ComposeService {
   const environment = Object.entries(host[`${kind}_env`]).map(([name, value]) => escapedVariable(name, value));
   const cpus = host.resources[`${kind}_cpus`];
   return {
-    // An image may have another user, and as-user.sh needs root.
+    // Start as root if `run_as` is set: as-user.sh needs root to switch users, and an image may have another default
+    // user.
     ...(host.run_as !== null && { user: '0:0' }),
     ...(environment.length > 0 && { environment }),
-    // With `cpus`, Docker makes no container on a machine that has fewer of them.
+    // Use `cpu_quota`, not `cpus`: with `cpus`, Docker refuses the container on a machine that has fewer CPUs.
     ...(cpus !== null && { cpu_quota: Math.round(cpus * 100_000) }),
   };
 }
@@ -76,7 +85,10 @@ function settings(host: Host, kind: 'fe' | 'be'): ComposeService {
 /** Compose takes `$` as the beginning of a variable, and `$$` as the character. */
 const escapedVariable = (name: string, value: string): string => `${name}=${value.replaceAll('$', '$$$$')}`;
 
-/** @param prefix of the service's variables in .env */
+/**
+ * Returns the Compose keys that all containers share.
+ * @param prefix of the service's variables in .env
+ */
 function common(name: string, prefix: string): ComposeService {
   return {
     image: `\${${prefix}_IMAGE}`,

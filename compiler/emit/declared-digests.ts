@@ -1,7 +1,9 @@
 import { toPlainData, type YamlNode } from '../source/node.ts';
 import { sha256 } from './sha256.ts';
 
-/** For each address, a hash of what cluster.yaml declares for that machine. digests.txt derives its "wish" from it. */
+/**
+ * For each address, a hash of what cluster.yaml declares for that machine. It feeds the "wish" column of digests.txt.
+ */
 export type DeclaredDigests = ReadonlyMap<string, string>;
 
 /** Settings of the cluster, and of a machine, that no container of StarRocks reads. */
@@ -22,8 +24,8 @@ const KEYS_WITHOUT_RESTART = {
 } as const;
 
 /**
- * Hashes the file in its clean form, without this release's defaults, so that every release of this program gets the
- * same hashes. Comments, blanks and the order of keys do not count.
+ * Hashes the normalized cluster.yaml for each machine, without this release's defaults, so that every release of this
+ * program gets the same hashes. Comments, blanks and the order of keys do not count.
  */
 export function declaredDigestsOf(root: YamlNode): DeclaredDigests {
   const { hosts, ...cluster } = toPlainData(root) as { readonly hosts?: readonly unknown[] };

@@ -32,7 +32,10 @@ export const EXTRA_CONF_LINES_OF_010: readonly (readonly string[])[] = [
   ['plugin_dir', 'profile_log_dir'],
 ].map(names => names.map(name => `${name} = ${COMPILER_CONF_PATHS[name]}`));
 
-/** @param leftOut lines that 0.1.0 also wrote into conf files */
+/**
+ * Returns the hash that release 0.1.0 of this program would have computed for a mounted file.
+ * @param leftOut lines that 0.1.0 also wrote into conf files
+ */
 export function fileDigestOf010(path: string, text: string, leftOut: readonly string[]): string {
   const script = SCRIPTS[path];
   if (script !== undefined) return script;
@@ -50,7 +53,10 @@ export function fileDigestOf010(path: string, text: string, leftOut: readonly st
   return sha256(`${written}\n${USER_LINES_HEADING}\n${lines.join('\n')}\n`);
 }
 
-/** @param rendered JSON of the service, with all values */
+/**
+ * Turns a Compose service into the one that release 0.1.0 of this program would have written.
+ * @param rendered JSON of the service, with all values
+ */
 export const definitionOf010 = (rendered: string, address: string): string =>
   rendered
     .replace(/"[^"]*\/data\/fe\/plugins:[^"]*",/, '')

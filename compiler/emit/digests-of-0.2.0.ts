@@ -8,8 +8,8 @@ import { sha256 } from './sha256.ts';
  */
 
 /**
- * Finds the compiler's own security manager option by the policy after it. If a user sets the same option, that one
- * comes later and still counts for the digest.
+ * Matches only the compiler's own security manager option, by the policy option that follows it. The same option from a
+ * user comes later in the line, and still counts for the digest.
  */
 const OWN_SECURITY_OPTIONS = `${SECURITY_MANAGER_OPTION} -Djava.security.policy=\${STARROCKS_HOME}`;
 
@@ -22,7 +22,7 @@ export const LINES_ADDED_AFTER_020: ReadonlySet<string> = new Set([
   'loop_count_wait_fragments_finish = 10',
 ]);
 
-/** Scripts that have changed since, with their digest in 0.2.0. */
+/** Scripts that have changed since release 0.2.0, each with the digest that it had then. */
 const CHANGED_SCRIPTS: Readonly<Record<string, string>> = {
   'run/bin/be-entrypoint.sh': '86ca60b724d4313b6771173e8c9fb67eaacaec6128c4ee2e57ca532da375f64b',
 };

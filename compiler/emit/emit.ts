@@ -65,7 +65,9 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
   };
 }
 
-/** Any FE may lead, so the lowest value counts. */
+/**
+ * Returns how long StarRocks waits for a BE that is down. Any FE may become the leader, so the lowest setting counts.
+ */
 function beAwaitedSeconds(hosts: readonly Host[]): Pick<ClusterJson, 'be_awaited_seconds'> {
   const written = hosts.flatMap(({ fe }) => (fe === null ? [] : [fe.conf['tablet_sched_be_down_tolerate_time_s']]));
   if (written.every(value => value === undefined)) return {};

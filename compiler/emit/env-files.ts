@@ -31,8 +31,8 @@ export const withoutEnvKeys = (text: string, keys: ReadonlySet<string>): string 
     .join('\n');
 
 /**
- * A node needs these keys only until it is initialised. The digests leave them out, so that a new master_host restarts
- * no node. For a BE, FE_QUERY_PORT is such a key, because the BE uses it once; for an FE it is its own port.
+ * Env variables that a node needs only to join the cluster. The digests leave them out, so that a new master_host
+ * restarts no node. FE_QUERY_PORT is among them only for a BE, which uses it once; an FE listens on that port.
  */
 const feIdentity = ['FE_INDEX', 'MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT'];
 const beIdentity = ['FE_HOST', 'FE_QUERY_PORT'];
@@ -105,7 +105,7 @@ export const renderBeEnv = (cluster: Cluster, host: Host, be: Be): string =>
 
 export type DigestsByService = Readonly<Partial<Record<ServiceName, string>>>;
 
-/** Returns the variables for Compose: everything that differs between hosts of the same shape. */
+/** Returns the variables of .env: the values that differ between hosts with the same docker-compose.yml. */
 export function composeEnv(cluster: Cluster, host: Host, digests: DigestsByService): EnvValues {
   const env: Record<string, string | number> = {
     COMPOSE_PROJECT_NAME: `starrocks-${cluster.name}`,

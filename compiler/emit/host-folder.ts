@@ -61,15 +61,19 @@ export function hostEmitter(cluster: Cluster, before: DigestHistory): (host: Hos
     getOrCreate(emitters, hostGroupKey(cluster, host), () => emitterFor(cluster, host, shared, before))(host);
 }
 
-/** Returns a text that is equal for hosts whose mounted files and definitions differ only in HOST_IP. */
+/** Returns a key that is equal for hosts whose mounted files and Compose services differ only in HOST_IP. */
 function hostGroupKey({ master_host }: Cluster, host: Host): string {
   const { address } = host;
-  // The files of tools have the address in many places, and the founding FE has another FE_INDEX.
+  // These hosts form a group of their own: the files of tools have the address in many places, and the founding FE has
+  // another FE_INDEX.
   if (toolsOnHost(host).length > 0 || address === master_host) return address;
   return JSON.stringify({ ...host, address: [isNameAddress(address), isIpv6(address)], ssh: null });
 }
 
-/** @param first represents all hosts that have the same `hostGroupKey` */
+/**
+ * Returns a function that renders the folder of any host in a group.
+ * @param first represents all hosts that have the same `hostGroupKey`
+ */
 function emitterFor(
   cluster: Cluster,
   first: Host,
@@ -113,7 +117,7 @@ function mountedFiles(cluster: Cluster, host: Host, shared: RenderCache): Mounte
     ...script('be-entrypoint.sh', adaptToAddressKind(host.address, beEntrypoint), bes),
     ...script('be-health-check.sh', beHealthCheck, bes),
     ...embeddedFileMounts(host.fe?.files ?? [], 'starrocks-fe'),
-    // The BEs of a machine share theirs.
+    // All BEs of a machine have the same extra files, so take those of the first.
     ...embeddedFileMounts(host.be[0]?.files ?? [], ...bes),
     ...script('with-names.sh', withNames, named),
     ...script('with-secrets.sh', withSecrets, secretive),
@@ -186,10 +190,16 @@ function compiledHost(
   };
 }
 
-/** Uses a subfolder of `folders.be_spill`, because a BE deletes everything in its spill folder. */
+/**
+ * Returns a BE's spill folder. With `folders.be_spill` it is a subfolder of that, because a BE deletes everything in
+ * its spill folder.
+ */
 const spillFolder = ({ folders }: Be) => (folders.spill === null ? 'storage/spill' : 'spill/data');
 
-/** Omits keys without a value, because an earlier release refuses keys of cluster.json that it does not know. */
+/**
+ * Returns a service's optional keys for cluster.json. Empty ones are omitted, because an earlier release of this
+ * program refuses keys that it does not know.
+ */
 const optionalServiceKeys = (
   { conf_ports, secrets }: Fe | Be,
   memory_nodes: string | null,

@@ -61,7 +61,7 @@ export const CONTAINER_CHANGES: readonly ContainerChange[] = [
 export const nodeKindOfService = (name: ServiceName): ContainerChange['kind'] | null =>
   name === 'starrocks-fe' ? 'fe' : /^starrocks-(be|cn)/.test(name) ? 'be' : null;
 
-/** Returns the changes for which a service needed another digest without a change of cluster.yaml. */
+/** Returns the changes in this program that force a restart of the service even if cluster.yaml is unchanged. */
 const forcedRestarts = (name: ServiceName): readonly ContainerChange[] =>
   CONTAINER_CHANGES.filter(({ kind, restarts }) => restarts !== undefined && kind === nodeKindOfService(name));
 
@@ -91,8 +91,8 @@ export function containerChangesSince(files: ReadonlyMap<string, string>): reado
 }
 
 /**
- * A line of digests.txt. `digest` is the container's label; `effect` and `wish` are the two hashes by which a later
- * compile recognises it.
+ * A line of digests.txt. `digest` is the container's label. A later compile keeps that digest if one of two hashes is
+ * unchanged: `effect`, of the rendered configuration, or `wish`, of what cluster.yaml declares.
  */
 export interface KnownDigest {
   readonly digest: string;
@@ -144,8 +144,8 @@ export const renderDigestsFile = (all: KnownDigests): string =>
 const MAX_REMEMBERED_DIGESTS = 3;
 
 /**
- * Returns the digests to remember for a service, the current one first. A known digest stays current if its effect or
- * its wish is unchanged.
+ * Returns the digests to remember for a service, the current one first. A known digest stays current if the rendered
+ * configuration (`effect`) or the declaration in cluster.yaml (`wish`) is unchanged.
  * @param now the hashes that this release computes
  */
 export function keepDigest(known: readonly KnownDigest[], now: Omit<KnownDigest, 'earlier'>): readonly KnownDigest[] {
@@ -156,13 +156,18 @@ export function keepDigest(known: readonly KnownDigest[], now: Omit<KnownDigest,
   return [{ ...now, digest, earlier: digest !== now.digest }, ...others].slice(0, MAX_REMEMBERED_DIGESTS);
 }
 
-/** Adds the forced restarts to a digest. */
+/**
+ * Mixes the releases that force a restart of the service into a digest, so that the digest changes with each of them.
+ */
 function withForcedRestarts(name: ServiceName, digest: string): string {
   const forced = forcedRestarts(name).map(({ release }) => release);
   return forced.length === 0 ? digest : sha256(`${digest} ${forced}`);
 }
 
-/** Returns a function that computes this release's digest and effect of a service for any machine address. */
+/**
+ * Returns a function that computes, for any machine address, a service's digest and the hash of its effective
+ * configuration, both as this release defines them.
+ */
 function currentDigests(
   texts: ServiceTexts,
   release: string,
@@ -174,7 +179,7 @@ function currentDigests(
   });
 }
 
-/** Whether a container with this digest already runs with these texts, and needs no restart. */
+/** Whether a container with this digest already runs this Compose service with these files, and so needs no restart. */
 export function digestMatchesTexts(
   digest: string,
   texts: ServiceTexts,
@@ -224,13 +229,13 @@ function prepareWishDigest(
   { name, shared }: ServiceTexts,
   wishes: DeclaredDigests,
 ): (address: string) => string {
-  // Tools get no wish, so a change of their effect restarts them at once, even if it comes from an update of this
-  // program.
+  // Monitoring and proxy containers get no hash of their declaration. So any change of their rendered configuration
+  // restarts them, even one that comes from an update of this program.
   if (nodeKindOfService(name) === null) return () => '-';
   const { images, fe_ports } = cluster;
   const ports = host.be.find(({ index }) => beServiceName(index) === name)?.ports;
   const others = [nodeKindOfService(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
-  // The text of `canonicalJson([wish, ...others])`, whose end most machines share.
+  // Build the text of `canonicalJson([wish, ...others])` by hand, to cache its end, which most machines share.
   const end = shared.once('wish', JSON.stringify(others), () => canonicalJson(others).slice(1));
   return address => {
     const wish = wishes.get(address);
@@ -238,7 +243,10 @@ function prepareWishDigest(
   };
 }
 
-/** @param json the last cluster.json of any release */
+/**
+ * Returns the digests of all FEs and BEs by `ADDRESS SERVICE`.
+ * @param json the last cluster.json of any release
+ */
 export function digestsInClusterJson(json: unknown): ReadonlyMap<string, string> {
   const hosts = (json as Pick<ClusterJson, 'hosts'> | undefined)?.hosts ?? [];
   return new Map(

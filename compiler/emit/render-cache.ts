@@ -9,11 +9,11 @@ import { sha256 } from './sha256.ts';
 
 export interface ComposeShape {
   readonly text: string;
-  /** The definition of each service as JSON, without the label for its digest. */
+  /** Each Compose service as JSON, without the label for its digest. */
   readonly services: readonly { readonly name: ServiceName; readonly definition: string }[];
 }
 
-/** Renders each shape once and hashes each text once, because thousands of hosts have only a few shapes. */
+/** Renders each distinct docker-compose.yml once and hashes each text once, because thousands of hosts share a few. */
 export class RenderCache {
   readonly #shapes = new Map<string, ComposeShape>();
   readonly #digests = new Map<string, string>();
@@ -57,7 +57,7 @@ export class RenderCache {
   }
 }
 
-/** Leaves out the label with the digest, because a digest cannot cover itself. */
+/** Returns a Compose service as JSON for hashing. It omits the digest label, because a digest cannot cover itself. */
 export const serviceDefinitionJson = (service: object): string =>
   JSON.stringify(service, (key, value) => (key === 'starrocks-ha.digest' ? undefined : value));
 

@@ -27,12 +27,12 @@ const ENV_FILE = /^[^/]+\.env$/;
 const CAPACITY = /,capacity:\d+/g;
 
 /**
- * Returns the digest of a service that is new or has changed. It covers the service's definition as Compose renders it,
- * the files that it mounts, and its env without the identity keys, all of them in the form of release 0.2.0.
+ * Returns the digest of a service that is new or has changed. It covers the service as Compose renders it, the files
+ * that it mounts, and its env without the variables for joining the cluster, all in the layout of release 0.2.0.
  */
 export const serviceDigest = (of: ServiceTexts): string => prepareServiceDigest(of)(serviceAddress(of));
 
-/** Returns a service's digest on the machine with this address. The texts of such machines differ in nothing else. */
+/** Returns a service's digest for a machine's address. One function serves all machines that differ only in address. */
 export type DigestAt = (address: string) => string;
 
 export const prepareServiceDigest = (of: ServiceTexts): DigestAt =>
@@ -40,7 +40,7 @@ export const prepareServiceDigest = (of: ServiceTexts): DigestAt =>
     digestInput(any, renderDefinition(any), (path, text) => of.shared.fileDigest(path, text)),
   );
 
-/** The only line in which the files of equal machines differ. */
+/** Matches the HOST_IP line, the only line in which the files of otherwise equal machines differ. */
 const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
 
 /** Returns the address of the machine; '' for a service without an env file. */
@@ -107,9 +107,9 @@ function digestInput(
 /** Fills in the values and makes the folders absolute, as `docker compose config` does: a new deploy_dir counts too. */
 const renderDefinition = ({ definition, env, deploy_dir }: ServiceTexts): string =>
   definition
-    // `$$` is the character itself, so the name behind it is text.
+    // Skip `$$`, Compose's escape for a literal `$`: a name after it is not a variable.
     .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (all, name?: string) => (name === undefined ? all : String(env[name])))
-    // A quote behind a backslash belongs to a value.
+    // Make paths that begin with `./` absolute. An escaped quote is inside a value, and begins no path.
     .replace(/(?<!\\)"\.\//g, () => `"${deploy_dir}/`);
 
 /**
@@ -151,7 +151,10 @@ interface Definition {
   readonly volumes: readonly Volume[];
 }
 
-/** @param named everything that may start a script or read a file of the container */
+/**
+ * Returns a Compose service in sorted form, without variables and mounted scripts that have no effect.
+ * @param named all text that may start a script or read a file of the container
+ */
 function effectiveDefinition(
   { command = [], environment = [], volumes, ...others }: Definition,
   named: string,
@@ -169,7 +172,7 @@ function effectiveDefinition(
 }
 
 /**
- * Returns the texts that a service reads, from the folder of its machine.
+ * Collects the inputs of a service's digest from the compiled folder of its machine.
  * @param files texts by path
  */
 export function serviceTextsInFolder(
@@ -181,7 +184,8 @@ export function serviceTextsInFolder(
   const { services } = parse(files.get('docker-compose.yml') ?? '{}') as { services?: Record<string, object> };
   const definition = serviceDefinitionJson(services?.[name] ?? {});
   const mounted = host.files.flatMap(({ path, mode, service }): MountedFile[] => {
-    // A file without a service is mounted by several services or by none, so look for it in the definition.
+    // A file without a `service` is mounted by several services or by none, so look for its path in the Compose
+    // service.
     const isMounted = service === name || (service === null && definition.includes(`/${path}`));
     return isMounted ? [{ path, mode, text: files.get(path) ?? '', services: [name] }] : [];
   });

@@ -31,7 +31,10 @@ export const storageMount = (position: number): string =>
 export const storageSource = (be: Be, position: number): string =>
   be.storage[position]?.path ?? `./data/${beFolderName(be.index)}/storage`;
 
-/** The copy of state/ is beside the data, so that a node still knows its cluster after the loss of the system disk. */
+/**
+ * Returns the folder for a copy of the node's state/. It is beside the data folder, so that a node still knows its
+ * cluster after the loss of the system disk.
+ */
 export const stateFolderBeside = (data: string): string => `${data}.state`;
 
 export const stateCopySource = (be: Be): string =>

@@ -49,7 +49,10 @@ function normalizeIp(host: string): string | undefined {
   return isIpv4(address) ? address : undefined;
 }
 
-/** The first address of a network is the network itself, and in IPv4 the last one means all of its machines. */
+/**
+ * Whether an address with this prefix can be a machine's. The first address of a network is the network itself, and in
+ * IPv4 the last one is the broadcast address.
+ */
 function isInNetwork(address: string, prefix: number): boolean {
   const bits = bitsOf(address);
   const own = bits.slice(prefix);

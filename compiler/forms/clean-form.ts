@@ -24,7 +24,7 @@ import {
 } from './clean-value.ts';
 import { normalizeKind, trimDelimiters } from './value-kinds.ts';
 
-/** The place of a value that was written in another form, and the clean form in which it was read. */
+/** A value of cluster.yaml that was not in its canonical spelling (its "clean form"): its place, and that spelling. */
 export interface NormalizedValue {
   readonly at: Span;
   /** The clean form as YAML, ready to be written into the file. */
@@ -63,7 +63,7 @@ export function withCharacterEdits(
 
 const CLIENTS_ADDRESS_SCHEMA: SchemaNode = topLevelSchemas.clients.properties.address;
 
-/** Blanks, quotes and invisible characters. */
+/** A pattern for the blanks, quotes and invisible characters that copying leaves around a path. */
 const LEFT_BY_COPY = '(?:[\\t\\r"\'„‚\\p{Zs}\\p{Cf}\\p{Pi}\\p{Pf}])*';
 const PATH = new RegExp(`^${LEFT_BY_COPY}(?:file://)?(/[^\\s/"'][^\\s"']*?)[,;，；]*${LEFT_BY_COPY}$`, 'u');
 
@@ -91,7 +91,7 @@ class ValueNormalizer {
 
   visit(node: YamlNode, reference: SchemaNode): YamlNode {
     const described = resolveSchemaRef(reference);
-    // Thousands of hosts can share one node.
+    // Cache the result by YAML node, because thousands of hosts can share one node through an alias.
     const before = this.seen.get(node);
     const known = before?.get(described);
     if (known !== undefined) return known;
@@ -123,7 +123,7 @@ class ValueNormalizer {
       return { ...node, value: node.source };
     const clean = normalizeScalar(node, described);
     if (clean !== undefined) return this.take(node, clean);
-    // The message must be about the list that is missing, and not about line breaks.
+    // Where a list is expected, join the lines, so that the error is about the missing list and not about line breaks.
     return schemaTypes(described).includes('array') ? joinLines(node) : node;
   }
 
@@ -158,8 +158,8 @@ class ValueNormalizer {
    * left around it.
    */
   private file(node: ScalarNode, name: string): YamlNode {
-    // A path with a line end may be the content of a file that lists folders. A keystore or an XML file never has such
-    // content, so there it is a path.
+    // A value that ends in a line break may be a file's content, such as a list of folders, and so is not read as a
+    // path. Keystores, XML files and the like never hold just a path, so for them the line break is dropped.
     const written = /\.(xml|ya?ml|json|p12|jks|keytab|pem|crt|key|jar)$/.test(name)
       ? String(node.value).trimEnd()
       : String(node.value);

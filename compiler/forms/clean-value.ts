@@ -36,8 +36,8 @@ const nothing = new RegExp(`^(${NONE_WORDS})$`, 'i');
 export const isNoneWord = (text: string): boolean => nothing.test(text.trim().replace(/[,;]$/, ''));
 
 /**
- * Reads a single value as the schema wants it.
- * @returns the clean form, or undefined if the value has it already, or if its meaning is not clear
+ * Converts a scalar to the canonical spelling that the schema wants.
+ * @returns undefined if the value has that spelling already, or if its meaning is not clear
  */
 export function normalizeScalar(node: ScalarNode, reference: SchemaNode): CleanValue | undefined {
   if (node.value === null) return undefined;
@@ -54,7 +54,7 @@ export function normalizeScalar(node: ScalarNode, reference: SchemaNode): CleanV
 export const allowsEmptyMapping = (schema: SchemaNode): boolean =>
   schema.type === 'object' && JSON.stringify(schema.default) === '{}';
 
-/** Reads a text of another file as the value of a key. Returns undefined if the key does not take it. */
+/** Parses a text from an imported file as the value of a cluster.yaml key. Returns undefined if the key refuses it. */
 export function parseAsSchemaValue(text: string, reference: SchemaNode): CleanValue | undefined {
   const node: ScalarNode = { kind: 'scalar', at: FILE_START, value: text, source: text };
   return normalizeScalar(node, reference) ?? (isCleanValue(text, reference) ? text : undefined);
@@ -64,7 +64,9 @@ export function parseAsSchemaValue(text: string, reference: SchemaNode): CleanVa
 export const kindOfNumber = ({ 'x-kind': kind, minimum }: SchemaNode): string =>
   kind ?? (minimum === -1 ? 'limit' : 'whole');
 
-/** The schema's patterns of these kinds also match forms that are not clean, such as `4.1.08`. */
+/**
+ * Kinds of values that are normalized even if the schema accepts them: its patterns also match `4.1.08` and the like.
+ */
 const looselyDescribed: ReadonlySet<string> = new Set(['image', 'location', 'server', 'servers', 'version']);
 
 const numeric: ReadonlySet<string> = new Set(['size', 'memory', 'share', 'cpuset', 'owner']);
@@ -73,7 +75,7 @@ function singleValue(value: string | number | boolean, text: string, schema: Sch
   const { 'x-kind': kind = '' } = schema;
   const types = schemaTypes(schema);
   const accepts = (clean: string): boolean => isCleanValue(clean, schema);
-  // The schema has no pattern for addresses: their rule says more about what is wrong.
+  // Always normalize an address. The schema has no pattern for addresses, because their rule gives better errors.
   if (kind === 'address') return typeof value === 'string' ? (normalizeKind(kind, text) ?? value) : undefined;
   if (isCleanValue(value, schema) && !looselyDescribed.has(kind)) return value;
   if (types.includes('boolean')) {

@@ -22,7 +22,7 @@ export function writtenAndCleanForm(
   { at, clean }: NormalizedValue,
   width: number,
 ): readonly [written: string, clean: string] {
-  // A single word in capitals may be a password.
+  // Show the value only if it has an underscore like a variable name: a single word in capitals may be a password.
   const isName = isSafeVariableName(clean) && clean.includes('_');
   if (!isName && mayBeSecret(text, at)) return ['***', '***'];
   const written = text.slice(at.start, at.end);

@@ -62,13 +62,15 @@ const stringSchema = (pattern?: string): Json => ({
   ...(pattern === undefined ? {} : { pattern: `${pattern}|[^ -~]` }),
 });
 
-/** Allows a key such as `fe_conf:` alone, or above the lines of a pasted file. */
+/**
+ * Returns the schema for a key such as `fe_conf:`, which may also be empty, or hold the pasted lines of a conf file.
+ */
 const emptyOrPasted = ({ 'x-kind': kind = '' }: SchemaNode): Json =>
   isConfMappingKind(kind) || kind === 'environment'
     ? { type: ['object', 'null', 'string'], pattern: '^$|[=:]' }
     : { type: ['object', 'null'] };
 
-/** Returns a schema for each further form of a value. */
+/** Returns a schema for each other spelling of a value that the compiler accepts. */
 function formsOf(node: SchemaNode): Json[] {
   const { 'x-kind': kind = '' } = node;
   const types = schemaTypes(node);

@@ -19,7 +19,7 @@ export type FormatResult =
   | { readonly outcome: 'proven'; readonly text: string; readonly steps: readonly FormatPass[] }
   /** The errors point into `text`: the file for `fails`, and its clean form for `would fail`. */
   | { readonly outcome: 'fails' | 'would fail'; readonly text: string; readonly errors: readonly Diagnostic[] }
-  /** The file compiles, and its clean form would not mean the same. */
+  /** The file compiles, but formatting would change its meaning. */
   | { readonly outcome: 'would differ' };
 
 /**
@@ -39,18 +39,19 @@ export function formatClusterYaml(input: Parameters<typeof readCluster>[0], prop
   if (after.cluster !== null) return { outcome: 'proven', ...clean };
   const known = new Set(fails.errors.map(({ code }) => code));
   const errors = errorsOf(after);
-  // The machines of a range can have errors that the range does not show, such as an address that is there twice.
+  // Blame the formatting only for new kinds of errors. Expanding an address range can reveal one, such as a duplicate
+  // address.
   return errors.every(({ code }) => known.has(code)) ? fails : { outcome: 'would fail', text: clean.text, errors };
 }
 
 const errorsOf = ({ diagnostics }: ClusterReading): Diagnostic[] =>
   diagnostics.filter(({ severity }) => severity === 'error');
 
-/** Returns a text for comparing two files: the cluster and its declared digests determine all compiled files. */
+/** Returns a text for comparing the meaning of two cluster files: if it is equal, they compile to the same files. */
 const meaningOf = ({ cluster, root }: ClusterReading): string =>
   JSON.stringify([cluster, root && [...declaredDigestsOf(root)]]);
 
-/** Returns the clean form without checking that it means the same, for a caller that compiles the text itself. */
+/** Formats the text without checking that its meaning stays the same, for a caller that compiles the result itself. */
 export const formatUnchecked = (text: string): string =>
   cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).taken).text;
 

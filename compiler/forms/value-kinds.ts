@@ -70,7 +70,7 @@ export function parseDurationMs(text: string): number | undefined {
  * @param accepts some keys take only some units
  */
 function normalizePeriod(text: string, accepts: (text: string) => boolean): string | undefined {
-  // Beside days and years, `M` may be a month.
+  // Refuse a capital `M` as ambiguous: it may mean months as well as minutes.
   if (/[\d ]M(?![A-Za-z])/.test(text)) return undefined;
   // The unit that the user chose stays: 7 days are not written as 1w.
   const own = /([hdwy])[a-z]*$/i.exec(text)?.slice(1, 2) ?? [];
@@ -171,7 +171,7 @@ const kinds = {
   ),
   cpus: [
     [`\\+?([0-9]*\\.?[0-9]+)(?: *${caseInsensitivePattern('(?:v?cpus?|cores?)')})?`, ([count]) => count],
-    // Thousandths, as Kubernetes counts.
+    // Millicores, as in Kubernetes: `500m` is half a CPU.
     ['([0-9]+)m', ([count]) => String(Number(count) / 1000)],
   ],
   share: [
@@ -237,7 +237,7 @@ const kinds = {
   registry: [
     [
       '(docker://|https?://)?([^/ ]+)((?:/[^/ ]+)*)(/)?',
-      // In a URL, `/v2` may be where every registry has its API, or a folder.
+      // Refuse a URL whose path begins with `/v2`: that may be the registry's API prefix, or a real folder.
       ([scheme, server = '', folder = '', slash]) =>
         (scheme ?? slash) !== undefined && /^\/v2(\/|$)/.test(folder) ? undefined : `${server}${folder.toLowerCase()}`,
     ],
@@ -260,7 +260,7 @@ const delimiterPatterns = (kind: string): readonly [before: string, behind: stri
 export const trimDelimiters = (text: string, kind = ''): string =>
   kind === 'variable' ? text.trim() : text.replaceAll(/^[\s"']+|[\s"',;]+$/g, '');
 
-/** No value is longer, and a pattern takes long for a megabyte of blanks. */
+/** Longer texts are not normalized: no real value is that long, and the patterns are slow on a megabyte of blanks. */
 const MAX_VALUE_LENGTH = 1000;
 
 /**

@@ -26,7 +26,7 @@ const PLAYBOOK_VARIABLES: ReadonlySet<string> = new Set(
 
 /**
  * Finds the servers in an inventory of Ansible, by the names of its groups.
- * @throws Unclear if the groups contradict each other, or a machine has no clear address
+ * @throws ImportError if the groups contradict each other, or a machine has no clear address
  */
 export function serversOfInventory(inventory: AnsibleInventory): ImportedServer[] {
   const roles = groupRoles([...inventory.groups.values()]);
@@ -150,7 +150,7 @@ function roleGroup(group: InventoryGroup): RoleGroup[] {
 
 /**
  * Finds the groups of an inventory that describe the cluster, and the role of each.
- * @throws Unclear if the groups can be read in two ways
+ * @throws ImportError if the groups can be read in two ways
  */
 function groupRoles(groups: readonly InventoryGroup[]): Map<InventoryGroup, ImportedRole> {
   const named = groups.flatMap(roleGroup);
@@ -162,7 +162,7 @@ function groupRoles(groups: readonly InventoryGroup[]): Map<InventoryGroup, Impo
   return new Map(chosen.map(({ group, role }) => [group, role]));
 }
 
-/** Tells whether there are groups of FEs and of BEs or CNs with these words in their names. */
+/** Whether the inventory has both an FE group and a BE or CN group for this cluster prefix, such as `prod_`. */
 const isWholeCluster = (cluster: string, all: readonly RoleGroup[]): boolean =>
   new Set(all.filter(one => one.cluster === cluster).map(({ role }) => isFeRole(role))).size === 2;
 
@@ -225,7 +225,8 @@ function refuseRivals(chosen: readonly RoleGroup[], all: readonly RoleGroup[]): 
       if (other === one || kindOf(other) !== kindOf(one) || !isWhole(other)) return false;
       const isClearer = OWNER_CONFIDENCE.indexOf(other.owner) > OWNER_CONFIDENCE.indexOf(one.owner);
       if (chosen.includes(other)) return isClearer || (one.owner === 'common' && one.role === 'leader');
-      // StarRocks' own playbooks have `scale_fe` and `scale_be` for machines that are to come.
+      // A `scale_` group is no rival: StarRocks' own playbooks use `scale_fe` and `scale_be` for machines yet to be
+      // added.
       return isClearer && isWholeCluster(other.cluster, all) && !other.cluster.endsWith('scale_');
     });
     const [rival] = clearer;

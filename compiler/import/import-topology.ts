@@ -46,7 +46,7 @@ const TITLE = 'Imported from a file that does not say everything: check version,
 
 /**
  * Returns the inventory of Ansible in a text, or the servers of its topology of StarGo.
- * @throws Unclear if it is neither
+ * @throws ImportError if it is neither
  */
 export function readTopology(written: string, ledger: ImportLedger, out: string): AnsibleInventory | ImportedServer[] {
   // A web page has no-break spaces where the file had blanks.
@@ -101,7 +101,8 @@ function describeCluster(
     origins: Object.fromEntries(all.toReversed().map(({ role, origin }) => [nodeKindOfRole(role), origin])),
   }));
   const ports = fePortNames.map(name => {
-    // All FEs have the ports of the founder, also where it has the default.
+    // Use the founding FE's port for all FEs, even if it is the default. A different port of another FE is not
+    // imported.
     const port =
       ledger.take(founder.settings, [name], text => parseAsSchemaValue(text, schemaDefinitions[name])) ??
       defaultPort(name);
@@ -127,7 +128,9 @@ const STARGO_SERVER_LISTS: Readonly<Record<string, ImportedRole>> = {
   cn_servers: 'cn',
 };
 
-/** An inventory may have a group `fe_servers` too, but not as a list. */
+/**
+ * Whether the YAML is a StarGo topology. An Ansible inventory may have `fe_servers` too, but as a group, not a list.
+ */
 const isStarGoTopology = (root: PlainMapping): boolean =>
   Object.keys(STARGO_SERVER_LISTS).some(part => Object.hasOwn(root, part) && !isGroup(root[part]));
 
@@ -136,7 +139,7 @@ const isGroup = (value: unknown): boolean =>
 
 /**
  * Finds the servers in a topology of StarGo.
- * @throws Unclear if an entry names no machine
+ * @throws ImportError if an entry names no machine
  */
 function serversOfTopology(root: PlainMapping, ledger: ImportLedger): ImportedServer[] {
   const isRead = ([part, value]: [string, unknown]): boolean =>

@@ -57,7 +57,10 @@ export class AnsibleInventory {
     group.variables.unshift(...this.ledger.enter({ part: `the group ${group.name}`, machine: null }, variables));
   }
 
-  /** @throws Unclear if the pattern names no machines */
+  /**
+   * Adds the machines of a host pattern to a group.
+   * @throws ImportError if the pattern names no machines
+   */
   addMachines(group: InventoryGroup, pattern: string, variables: PlainMapping): void {
     for (const written of expandHostPattern(pattern)) {
       const { host, port } = splitPort(written);
@@ -128,7 +131,7 @@ const range = /\[(?:(\d*):(\d+)|([a-z]):([a-z]))(?::([1-9]\d*))?\]/i;
 
 /**
  * Returns the machines of a pattern in an inventory of Ansible: `db[1:3]`, `db[01:10:2]`, `db-[a:c]`, or a single name.
- * @throws Unclear if a range is empty or too large
+ * @throws ImportError if a range is empty or too large
  */
 function expandHostPattern(pattern: string): string[] {
   const [whole, from = '', to, a = '', z = '', step = '1'] = range.exec(pattern) ?? [];

@@ -85,7 +85,7 @@ export class HostEntryBuilder {
   }
 
   private heap({ settings }: ImportedServer): CleanValue | undefined {
-    // StarGo counts it in MiB.
+    // StarGo gives the heap as a bare number of MiB, so add the unit.
     return this.ledger.take(settings, ['java_heap_mem'], text =>
       parseAsSchemaValue(text.replace(/^\d+$/, '$&M'), HEAP),
     );
@@ -101,7 +101,8 @@ export class HostEntryBuilder {
     const [first] = instances;
     if (first === undefined) return { be: 'none' };
     const { ports, be_conf, ...be } = first;
-    // The `be_conf` of a host holds for all its BEs and for its compute node.
+    // Use the short form only if it cannot leak settings: a host's `be_conf` applies to all its BEs and its compute
+    // node.
     const isAlone = bes.length === 1 && (cn === undefined || Object.keys(be_conf).length === 0);
     if (isAlone) return { be: withoutEmptyValues(be), ports, be_conf };
     return { be: { count: bes.length, instances: instances.map(withoutEmptyValues) } };
@@ -118,6 +119,7 @@ export class HostEntryBuilder {
   }
 
   /**
+   * Returns the ports to write for a BE or compute node.
    * @param position among the BEs and the compute node of the machine: only the first has StarRocks' ports by default
    */
   private ports(server: ImportedServer, position: number): PlainMapping {

@@ -20,7 +20,7 @@ export function isIniInventory(text: string): boolean {
 
 /**
  * Reads an inventory as Ansible's plugin `ini` does. Unlike there, `;` may begin a comment behind a group or a machine.
- * @throws Unclear for a line that Ansible does not read either. A line may hold a password, so only its number is
+ * @throws ImportError for a line that Ansible does not read either. A line may hold a password, so only its number is
  * shown.
  */
 export function readIniInventory(text: string, ledger: ImportLedger): AnsibleInventory {
@@ -101,7 +101,7 @@ function scalarValue(literal: string): string {
 
 /**
  * Reads an inventory of Ansible in YAML or JSON.
- * @throws Unclear if a pattern names no machines
+ * @throws ImportError if a pattern names no machines
  */
 export function readYamlInventory(root: PlainMapping, ledger: ImportLedger): AnsibleInventory {
   const inventory = new AnsibleInventory(ledger);

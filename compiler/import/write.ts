@@ -156,7 +156,10 @@ function body(found: FoundCluster, entries: readonly PlainMapping[], replicas: n
 
 const NOT_ASCII = /[^\0-~]/g;
 
-/** Variables may be in any language. The compiler takes their characters as they are only if they are escaped. */
+/**
+ * Renders the file as YAML. Non-ASCII characters in environment variables are escaped, because the compiler keeps them
+ * unchanged only in that form.
+ */
 function yamlOf(file: PlainMapping): string {
   const document = new Document(file, { aliasDuplicateObjects: false });
   for (const { line, scalar } of linesIn(document))
@@ -169,7 +172,10 @@ function yamlOf(file: PlainMapping): string {
 
 const unlessDefault = <T>(value: T, byDefault: T): T | undefined => (value === byDefault ? undefined : value);
 
-/** StarRocks puts each replica on another machine, and creates no table with more replicas than there are BEs. */
+/**
+ * Returns the number of replicas, lowered with a note if the cluster is too small for it. StarRocks puts each replica
+ * on another machine, and creates no table with more replicas than there are BEs.
+ */
 function replicationOf(
   { replicas, more }: FoundCluster,
   entries: readonly PlainMapping[],
@@ -270,7 +276,7 @@ function sharedValue(key: string, entries: readonly PlainMapping[]): unknown {
   );
 }
 
-/** Settings of FEs mean nothing on a machine without one. Those of BEs also reach a compute node. */
+/** Whether a key matters for a host. FE settings need an FE there; BE settings need a BE or a compute node. */
 function appliesToHost(key: string, { fe, be, cn }: PlainMapping): boolean {
   if (key.startsWith('fe_')) return fe !== 'none';
   if (key === 'be') return be !== 'none';

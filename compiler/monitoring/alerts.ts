@@ -60,7 +60,7 @@ export function alertRules(cluster: string): readonly AlertRule[] {
     seriesSelector(metric, { cluster, ...labels });
   const leader = of('node_info', { type: 'is_master' });
   const draining = `${of('node_info', { type: 'be_node_num', state: 'decommissioned' })} > 0`;
-  // StarRocks counts compute nodes apart from BEs.
+  // Count BEs and compute nodes together; StarRocks reports them separately.
   const nodes = (state: string): string =>
     `sum by (cluster, host) (${seriesSelector('node_info', { cluster, state }, ['type=~"be_node_num|cn_node_num"'])})`;
   const frontendsUp = of('up', { service: 'starrocks-fe' });

@@ -131,7 +131,7 @@ export const timeSeriesPanel = (
   fieldConfig: {
     defaults: {
       unit: of.unit,
-      // Numbers without a unit count something.
+      // A value without a unit is a count, so show no decimals.
       ...(of.unit === 'none' ? { decimals: 0 } : {}),
       min: 0,
       ...(of.max === undefined ? {} : { max: of.max }),
@@ -143,7 +143,10 @@ export const timeSeriesPanel = (
   },
 });
 
-/** @param name title of a column, or legend of a line */
+/**
+ * Returns a Grafana override that sets properties of one column or line.
+ * @param name title of the column, or legend of the line
+ */
 const override = (name: string, properties: Readonly<Record<string, unknown>>): object => ({
   matcher: { id: 'byName', options: name },
   properties: Object.entries(properties).map(([id, value]) => ({ id, value })),

@@ -115,7 +115,7 @@ export function nodesDashboard({ name }: Cluster): string {
             description: 'The number falls while a BE drains. Each BE has its heartbeat_service_port here.',
             queries: [
               {
-                // Without a leader, all FEs say 0.
+                // Show the counts only while the cluster has a leader: without one, every FE reports 0 tablets.
                 expr: `max by (cluster, backend) (${seriesSelector('starrocks_fe_tablet_num', { cluster: name }, [OF_CHOSEN_HOSTS])}) and on (cluster) ${seriesSelector('node_info', { cluster: name, type: 'is_master' })}`,
                 legend: '{{backend}}',
               },

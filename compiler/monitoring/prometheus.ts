@@ -58,7 +58,7 @@ const targetsOf =
         ...common,
         service: beServiceName(index),
         role: 'be',
-        // The leader's metrics name a BE like this.
+        // The label by which the leader's metrics identify this BE.
         backend: hostPort(host.address, ports.heartbeat_service_port),
         ...more,
       }),

@@ -190,7 +190,7 @@ function collision(address: string, first: Claim, second: Claim): SourceFinding 
 function hintFor(culprit: Claim, { at, port }: Claim): string {
   const name = `\`${culprit.name}\``;
   if (culprit.origin !== 'written') return `Give one of them another port: write ${name} under \`ports\`.`;
-  // One line of be_conf for several instances.
+  // Both ports come from the same line of `be_conf`, which applies to several BE instances.
   if (culprit.at === at)
     return `Give each instance a port of its own: \`be: { instances: [{}, { be_conf: { ${culprit.name}: ${port + 1} } }] }\`.`;
   return 'Give one of them another port.';

@@ -74,13 +74,13 @@ function editHost(
   tree: { [key: string]: Tree },
   text: string,
 ): TextEdit[] {
-  // A new `be.instances` at the host would hide the list in `defaults`, with its storage folders.
+  // Refuse to add `be.instances` at the host: it would hide the list in `defaults`, with its storage folders.
   const defaults = valueAt(root, 'defaults');
   const be = isMap(entry) ? valueAt(entry, 'be') : undefined;
   const own = isMap(be) && be.has('instances');
   if ('be' in tree && !own && isMap(defaults) && defaults.hasIn(['be', 'instances'])) throw new Unplaceable();
   if (isMap(entry)) return overlay(entry, tree, text);
-  // Aliases repeat an anchored address. If it became a mapping, they would no longer be addresses.
+  // Refuse to turn an anchored address into a mapping: its aliases would then no longer be addresses.
   if (!isScalar(entry) || entry.anchor !== undefined) throw new Unplaceable();
   const [from, to] = rangeOf(entry);
   return [{ from, to, text: `{ address: ${address}, ${flowEntries(tree)} }` }];
@@ -91,7 +91,10 @@ function addressOf(item: unknown): unknown {
   return isMap(item) ? item.get('address') : undefined;
 }
 
-/** @param after the key below which a new entry of a block mapping goes; by default it goes to the end */
+/**
+ * Returns the edits that write `tree` over a mapping.
+ * @param after the key below which a new entry of a block mapping goes; by default it goes to the end
+ */
 function overlay(map: YAMLMap, tree: { readonly [key: string]: Tree }, text: string, after?: string): TextEdit[] {
   const edits: TextEdit[] = [];
   const missing: [string, Tree][] = [];

@@ -1,7 +1,7 @@
 import { RELEASE_SERIES, type ReleaseSeries } from './release-table.ts';
 
 /**
- * Strips the build from a version in StarRocks' rows: `3.3.18-0fee310` becomes `3.3.18`. A suffix such as `-rc01`
+ * Strips the build from a version that StarRocks reports: `3.3.18-0fee310` becomes `3.3.18`. A suffix such as `-rc01`
  * stays.
  */
 export const releaseWithoutBuild = (version: string): string => version.replace(/-(?!rc\d+$)[^-]*$/, '');

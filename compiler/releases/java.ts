@@ -7,8 +7,8 @@ import { RELEASE_SERIES } from './release-table.ts';
 export const javaVersionOf = (release: string): number => (knownSeries(release) ?? RELEASE_SERIES.at(-1))?.java ?? 0;
 
 /**
- * How a JVM takes an option. `-`: it refuses it. `d`, `e`: only behind the option that unlocks diagnostic or
- * experimental ones. `p`: always, though it may ignore it with a warning.
+ * Whether a JVM accepts an option. `-`: never. `d`, `e`: only after the option that unlocks diagnostic or experimental
+ * options. `p`: always, though the JVM may ignore the option with a warning.
  */
 type JvmSupport = '-' | 'd' | 'e' | 'p';
 
@@ -98,6 +98,9 @@ function removedInJava9(option: string): Found {
   return /^-(Djava\.(ext|endorsed)\.dirs=|Xbootclasspath\/p:)/.test(option) ? { kind: 'refused', instead: [] } : null;
 }
 
-/** Before Java 12, `allow` is the name of a class, which no JVM finds. */
+/**
+ * Refuses `-Djava.security.manager=allow` and `=disallow` before Java 12, which reads the word as a class name and
+ * fails.
+ */
 const securityManager = (option: string, java: number): Found =>
   java < 12 && /^-Djava\.security\.manager=(dis)?allow$/.test(option) ? { kind: 'refused', instead: [] } : null;

@@ -13,7 +13,7 @@ const be: Groups<Readonly<Record<string, string>>> = table.be;
 
 export type FeOrBe = 'fe' | 'be';
 
-/** StarRocks accepts these while it runs, but a restart gives another result. */
+/** Settings that StarRocks accepts while it runs, but for which a live change has another result than a restart. */
 const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
   fe: new Set([
     // The FE reads them only when it starts.
@@ -47,11 +47,13 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'star_client_list_timeout_seconds',
     'star_client_read_timeout_seconds',
     'star_client_write_timeout_seconds',
-    // Open connections keep the old value, or one of the two places that use it does.
+    // After a live change, open connections keep the old value, or one of two places in StarRocks that use the setting
+    // does.
     'heartbeat_timeout_second',
     'thrift_rpc_timeout_ms',
     'mysql_server_version',
-    // They delete or move data at once, on all nodes together. A rolling restart leaves time to stop.
+    // A live change of these deletes or moves data at once, on all nodes together. A rolling restart leaves time to
+    // stop.
     'catalog_trash_expire_second',
     'recover_with_empty_tablet',
     'tablet_sched_be_down_tolerate_time_s',
@@ -72,12 +74,12 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'pk_index_memtable_flush_threadpool_size',
     'pk_index_parallel_compaction_threadpool_size',
     'enable_resolve_hostname_to_ip_in_load_error_url',
-    // It cannot become smaller, or is refused with some other settings.
+    // A running BE cannot lower these, or refuses the change in combination with some other settings.
     'update_compaction_num_threads_per_disk',
     'max_compaction_concurrency',
     // An old name: the object storage client keeps its old value.
     'starlet_fslib_s3client_request_timeout_ms',
-    // It deletes data at once.
+    // A live change of this setting deletes data at once.
     'trash_file_expire_time_sec',
   ]),
 };

@@ -81,8 +81,8 @@ export const DOWNGRADE_FLOORS: readonly DowngradeFloor[] = [
   { since: '3.5.0', into: '3.4', lowest: '3.4.6' },
   { since: '3.5.2', into: '3.5', lowest: '3.5.2' },
   { since: '4.0.0', into: '3.5', lowest: '3.5.2' },
-  // Older releases of 3.5 can read it after SET GLOBAL enable_rewrite_simple_agg_to_meta_scan=false, but only a person
-  // can decide that.
+  // Older releases of 3.5 can read the metadata after SET GLOBAL enable_rewrite_simple_agg_to_meta_scan=false, but only
+  // a person can decide to set that.
   { since: '4.0.2', into: '3.5', lowest: '3.5.11' },
   { since: '4.0.2', into: '4.0', lowest: '4.0.2' },
   { since: '4.1.0', into: '4.0', lowest: '4.0.6' },

@@ -35,7 +35,8 @@ function areNeighbours(one: string, other: string): boolean {
   if (one === other) return true;
   const [a, b] = [one, other].map(name => RELEASE_SERIES.findIndex(series => series.name === name));
   if (a !== undefined && b !== undefined && a >= 0 && b >= 0) return Math.abs(a - b) === 1;
-  // If a series is newer than the table, the next minor release of the same major release is its neighbour.
+  // For a series that the release table does not know yet, consecutive minor versions of one major version are
+  // neighbours.
   const [major, minor] = one.split('.').map(Number);
   const [otherMajor, otherMinor] = other.split('.').map(Number);
   return major === otherMajor && Math.abs((minor ?? 0) - (otherMinor ?? 0)) === 1;
@@ -59,7 +60,7 @@ const manualDowngrade = (from: string, to: string): RequiredDetour | null =>
       }
     : null;
 
-/** Returns the strictest floor for a downgrade from `from` to the series of `to`. */
+/** Returns the strictest rule on how old a release of the series of `to` may be after a downgrade from `from`. */
 function floorOf(from: string, to: string): DowngradeFloor | undefined {
   return DOWNGRADE_FLOORS.filter(({ since, into }) => isAtLeast(from, since) && into === seriesOf(to))
     .sort((a, b) => compareReleases(a.lowest, b.lowest))

@@ -38,7 +38,7 @@ export function checkBackupSettings({ backup }: ClusterDraft): SourceFinding[] {
     );
   // URLs drop `.`, `..` and empty folders, but buckets keep them, so the backup would be looked for in the wrong place.
   if (hasUnnamedFolder(value)) return refuse(UNNAMED_FOLDER_MESSAGE, 'Write the plain path in the bucket.');
-  // This program takes the keys from the run, so those in `properties` do not count.
+  // Look for the bucket's keys only under `secrets`: a backup reads them from the environment, never from `properties`.
   const secrets = { ...backup, properties: [] };
   return [
     ...checkBucketSettings(backup, 'A backup'),

@@ -105,7 +105,10 @@ function urlOf(endpoint: string): URL | undefined {
   return URL.canParse(text) ? new URL(text) : undefined;
 }
 
-/** @param bucket undefined for another storage than S3 */
+/**
+ * Checks the location of a bucket or storage volume.
+ * @param bucket undefined for another storage than S3
+ */
 function checkLocation(
   location: Located<string>,
   bucket: string | undefined,

@@ -29,7 +29,10 @@ const check = (lines: ConfLines, reader: ConfMappingKind): SourceFinding[] =>
 /** Keys whose values other rules check. */
 const CHECKED_BY_OTHER_RULES = /(_port|log_roll_(num|size_mb))$/;
 
-/** @param name the key, which says of which kind its value is */
+/**
+ * Checks whether StarRocks reads a conf value as the user meant it.
+ * @param name the key, which determines the kind of value
+ */
 export function readConfValue(name: string, text: string, reader: ConfMappingKind): ConfValueReading {
   // `checkConf` already refuses a value that is too long.
   if (text === '' || text.length > MAX_CONF_VALUE_LENGTH || text.includes('${') || isCompilerOwnedKey(name)) return {};

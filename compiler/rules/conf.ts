@@ -169,7 +169,7 @@ function checkLines(lines: ConfLines, context: Context): SourceFinding[] {
     const reason =
       refuseContainerPath(name, written, file) ?? confKeyRefusal(name, file) ?? refuseLockOut(name, written, lines);
     if (reason === undefined) return [...checkValue(name, value, file), ...warnOfRetiredKey(name, key, file, release)];
-    // The line must go, so advice about its value would lead nowhere.
+    // Give no advice about the value's form, because the whole line must be removed.
     return [{ code: 'E_CONF_KEY', at: key, ...reason, hint: hintByValue(name, written, context) ?? reason.hint }];
   });
 }
@@ -275,7 +275,10 @@ export function confKeyRefusal(name: string, file: string): MessageAndHint | und
   };
 }
 
-/** StarRocks' start scripts export the upper-case lines of a conf file, so people set environment variables there. */
+/**
+ * Returns the hint for a key that is not a valid conf key. StarRocks' start scripts export the upper-case lines of a
+ * conf file, so people set environment variables there.
+ */
 function insteadOf(name: string, file: string): string {
   if (!/^[A-Z][A-Z0-9_]*$/.test(name)) return 'A key holds lower-case letters, digits and `_`.';
   if (name === 'JAVA_HOME') return 'Delete the line: the image has its own Java.';

@@ -109,7 +109,7 @@ export function draftOf(root: YamlNode): ClusterDraft {
     ...values,
     root,
     password: childNode(childNode(root, 'starrocks'), 'password'),
-    // An object store keeps the copies itself.
+    // On object storage the default is one replica, because the storage service keeps redundant copies itself.
     default_replication_num: values.default_replication_num ?? {
       value: isShared ? 1 : topLevelSchemas.default_replication_num.default,
       at: hostsKey,
@@ -143,7 +143,10 @@ function withAddress(host: DraftHost, address: Located<string>): DraftHost {
   return { ...host, at, address, deploy_dir: moved(host.deploy_dir), be: host.be.map(moved) };
 }
 
-/** @param isShared true on object storage, where hosts get compute nodes instead of BEs */
+/**
+ * Reads one entry of `hosts`, merged with `defaults`.
+ * @param isShared true on object storage, where hosts get compute nodes instead of BEs
+ */
 function hostOf(entry: YamlNode, defaults: YamlNode | undefined, isShared: boolean): DraftHost {
   const described = entry.kind === 'map' ? [entry] : [];
   const own = readSettings(HOST_ONLY_SCHEMA, described);
@@ -175,7 +178,10 @@ function roleOf(value: string | undefined): FeRole | null {
 
 type Bes = Pick<DraftHost, 'be' | 'be_conf' | 'surplus'>;
 
-/** @param of.conf the lines for all BEs of the host */
+/**
+ * Reads the BE instances of a host.
+ * @param of.conf the lines for all BEs of the host
+ */
 function instancesOf(be: NodeLayers, { ports, conf, at }: { ports: NodeLayers; conf: NodeLayers; at: Span }): Bes {
   const shared = confLinesOf(conf);
   // `none` at the host replaces the default, but a mapping at the host is merged with it.

@@ -42,7 +42,7 @@ const SHARED_FOLDERS = ['/', '/home', '/media', '/mnt', '/opt', '/root', '/srv',
 
 /** Checks that each data folder is an absolute path, is in the way of nothing else, and belongs to a single BE. */
 export function checkFolders(draft: ClusterDraft): SourceFinding[] {
-  // A sandbox is in a temporary folder, and all its hosts have loopback addresses.
+  // Recognise a local sandbox cluster by its loopback addresses: it may keep its data in a temporary folder.
   const sandbox = draft.hosts.every(({ address, ssh }) =>
     isLoopback((isNameAddress(address?.value ?? '') ? ssh.ssh_host : address)?.value ?? ''),
   );
@@ -132,7 +132,10 @@ function checkOwn(own: OwnFolder, of: { host: DraftHost; taken: ClaimedFolder[];
   return [...inside, ...claim(of.taken, own, of.host)];
 }
 
-/** @param allowed system folders in which this one may be */
+/**
+ * Checks that a folder is suitable for StarRocks.
+ * @param allowed system folders in which this one may be
+ */
 function refuseFolder(
   { value, at }: Located<string>,
   what: string,

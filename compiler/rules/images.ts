@@ -24,7 +24,10 @@ export function registryLoginOf(
   return { registry: registry?.split('/')[0] ?? 'docker.io', user, password_env: password };
 }
 
-/** Docker takes the first part of a name for a registry if it is `localhost`, or has a dot, a port or a capital. */
+/**
+ * Checks the name of a registry. Docker takes the first part of an image name for a registry only if it is `localhost`,
+ * or has a dot, a port or a capital.
+ */
 function checkRegistry(registry: Located<string> | undefined): SourceFinding[] {
   if (registry === undefined || !new RegExp(topLevelSchemas.images.properties.registry.pattern).test(registry.value))
     return [];
@@ -72,7 +75,9 @@ export function checkImages({ images, starrocks: { version } }: ClusterDraft): S
   ];
 }
 
-/** StarRocks' own images have the name of their service in them: `starrocks/be-ubuntu`. */
+/**
+ * Warns of an image that seems to be for the other service. StarRocks' own images name theirs: `starrocks/be-ubuntu`.
+ */
 function checkService(image: Located<string> | undefined, service: string, other: string): SourceFinding[] {
   const path = reference.exec(image?.value ?? '')?.groups?.['name'] ?? '';
   const name = path.slice(path.lastIndexOf('/') + 1);
@@ -83,14 +88,19 @@ function checkService(image: Located<string> | undefined, service: string, other
   return [{ code: 'W_IMAGE_SERVICE', at: image.at, message, hint }];
 }
 
-/** An image that Docker loads from a file has its tag, and never its digest. */
+/**
+ * Refuses an image digest with `over_ssh`: an image that Docker loads from a file keeps its tag, but not its digest.
+ */
 function refuseDigestOverSsh({ value, at }: Located<string>): SourceFinding[] {
   if (!value.includes('@')) return [];
   const message = 'An image that travels over SSH loses its digest, and machines would not find it.';
   return [{ code: 'E_IMAGE', at, message, hint: 'Name it by its tag alone: the deploy compares its layers.' }];
 }
 
-/** @param release the tag to propose where there is none */
+/**
+ * Checks the form of an image reference.
+ * @param release the tag to propose where there is none
+ */
 function checkReference({ value, at }: Located<string>, release: string): SourceFinding[] {
   const parts = reference.exec(value)?.groups;
   if (parts === undefined) {

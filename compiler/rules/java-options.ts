@@ -15,7 +15,7 @@ import { secretProperties } from './secret-detection.ts';
 type Kind = 'fe' | 'be';
 
 interface Key {
-  /** In cluster.yaml. */
+  /** The name of the key in cluster.yaml. */
   readonly name: string;
   readonly kind: Kind;
   /** Part of the hint that says where the key goes, if the options are now under another key. */

@@ -68,7 +68,7 @@ export function checkEphemeralPorts({ fe_ports, hosts, monitoring, clients }: Cl
       port !== undefined && isEphemeralPort(port.value) ? [[name, port] as const] : [],
     ),
   );
-  // All hosts have the ports of `defaults`.
+  // Report each written port once, because every host inherits the ports of `defaults`.
   const once = uniqueBy(wrong, ([, port]) => port.at.start);
   const [first] = once;
   if (first === undefined) return [];

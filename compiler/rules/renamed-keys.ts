@@ -2,7 +2,7 @@ import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import type { MapEntry, YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 
-/** Alertmanager reads no other file. */
+/** Corrects the file name `alertmanager.yaml`, because Alertmanager reads only `alertmanager.yml`. */
 const ofAlertmanager: ReadonlyMap<string, string> = new Map([['alertmanager.yaml', 'alertmanager.yml']]);
 
 /**

@@ -77,7 +77,7 @@ export const secretInGitFinding = (name: string, at: Span, way?: string): Source
 
 const secretText = [
   /-----BEGIN [A-Z ]*PRIVATE KEY-----/,
-  // A property of Hadoop, and a line of a properties file.
+  // A password or secret as a property in Hadoop's XML, and as a line of a properties file.
   /<name>[^<]*(password|secret)[^<]*<\/name>\s*<value>[^<$]/i,
   /^[\w.-]*(password|secret)[\w.-]*\s*[=:]\s*[^\s$]/im,
 ];

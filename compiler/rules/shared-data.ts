@@ -97,7 +97,10 @@ function checkFolders({ location }: DraftSharedData): SourceFinding[] {
   return [{ code: 'W_SHARED_DATA', at: location.at, message: UNNAMED_FOLDER_MESSAGE, hint }];
 }
 
-/** StarRocks refuses a bucket without a login, but only when the cluster is founded. */
+/**
+ * Checks that a bucket has a region or endpoint, and a login. StarRocks would refuse it only when the cluster is
+ * founded.
+ */
 function checkBucket(location: Located<string>, shared: DraftSharedData): SourceFinding[] {
   const has = (name: string): boolean => hasBucketProperty(shared, `aws.s3.${name}`);
   const refuse = (message: string, hint: string): SourceFinding[] => [
@@ -137,7 +140,7 @@ function unknownProperties(
     }));
 }
 
-/** A volume that is switched off would leave the cluster without storage. */
+/** Refuses a storage volume that is switched off, because it would leave the cluster without storage. */
 const checkEnabled = ({ properties }: DraftSharedData): SourceFinding[] =>
   properties.flatMap(({ name, value }): SourceFinding[] => {
     if (name !== 'enabled' || confValueText(value) === 'true') return [];
@@ -145,7 +148,7 @@ const checkEnabled = ({ properties }: DraftSharedData): SourceFinding[] =>
     return [{ code: 'E_SHARED_DATA', at: value.at, message, hint: 'Delete the line.' }];
   });
 
-/** Two descriptions of the storage could contradict each other. */
+/** Refuses storage lines in `fe_conf` beside `shared_data`, because the two could contradict each other. */
 const checkStorageInConf = ({ hosts }: ClusterDraft, shared: DraftSharedData): SourceFinding[] =>
   hosts.flatMap(host =>
     storageConfLines(host).map(line => ({

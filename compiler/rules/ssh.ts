@@ -41,7 +41,7 @@ export function checkSsh({ hosts }: ClusterDraft): SourceFinding[] {
       seen.set(key, { place, named });
       return [];
     }
-    // `checkAddresses` reports an address that is written twice.
+    // `checkHostAddresses` reports an address that is written twice.
     if (!named && !first.named) return [];
     return [
       {

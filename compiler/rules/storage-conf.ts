@@ -86,7 +86,7 @@ export function sharedDataHint(host: FeLines): string {
 /** Warns of lines about object storage in a cluster that has none: its tables would silently be on BEs. */
 export function checkUnusedStorageLines(host: FeLines): SourceFinding[] {
   const [first, ...others] = storageConfLines(host);
-  // The error about `run_mode` says it already.
+  // Do not warn if `run_mode` asks for shared data: the error about that line already covers the storage lines.
   if (first === undefined || asksForSharedData(host.fe_conf)) return [];
   const lines = others.length === 0 ? 'describes' : `and ${plural(others.length, 'more line')} describe`;
   return [

@@ -11,7 +11,7 @@ function releaseLike(text: string): string {
   return knownSeries(`${Number(major)}.${Number(minor)}`)?.newest ?? RECOMMENDED_RELEASE;
 }
 
-/** YAML reads `4.0` as a number. */
+/** Returns the version as it was written if YAML has read it as a number, as it does `4.0`. */
 function asNumber(root: YamlNode): Located<string> | undefined {
   const node = childNode(childNode(root, 'starrocks'), 'version');
   return node?.kind === 'scalar' && typeof node.value === 'number' ? { value: node.source, at: node.at } : undefined;

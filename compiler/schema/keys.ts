@@ -16,7 +16,7 @@ export interface SchemaKey {
   /** In words or as YAML flow; null for a required key. */
   readonly default: string | null;
   readonly examples: readonly unknown[];
-  /** The effect of an edit on a running cluster; null for a mapping that only holds other keys. */
+  /** What a deploy does to a running cluster if this key changes; null for a mapping that only holds other keys. */
   readonly edit: EditEffect | null;
 }
 
@@ -111,7 +111,7 @@ export function schemaTypes(node: SchemaNode): readonly string[] {
   return typeof node.type === 'string' ? [node.type] : node.type;
 }
 
-/** Effects of an edit on a running cluster, in the words of the documentation. */
+/** What a deploy does to a running cluster after a key of cluster.yaml changes, in the words of the documentation. */
 const EDIT_CLAUSES = {
   none: 'changes nothing on the machines',
   live: 'is applied by SQL, and nothing restarts',
@@ -126,7 +126,9 @@ const EDIT_CLAUSES = {
 
 export type EditClass = keyof typeof EDIT_CLAUSES;
 
-/** `x-edit` as cluster.schema.json has it, beside every key that holds a value. */
+/**
+ * The raw `x-edit` annotation of a key in cluster.schema.json. It says what a deploy does if the key's value changes.
+ */
 export interface EditAnnotation {
   readonly class: string;
   readonly services?: readonly string[];

@@ -209,7 +209,7 @@ class KeyRelocator {
 
 const lastOf = (path: string): string => path.replace(/\[\]$/, '').split('.').at(-1) ?? path;
 
-/** Compares only mapping, list and scalar: a scalar of the wrong type is a separate mistake. */
+/** Whether a value has the right shape: mapping, list or scalar. A scalar of the wrong type is a separate mistake. */
 function fits(value: YamlNode, types: readonly string[]): boolean {
   if (value.kind === 'map') return types.includes('object');
   if (value.kind === 'list') return types.includes('array');

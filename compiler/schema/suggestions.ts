@@ -34,7 +34,7 @@ export function suggestValue(node: YamlNode, reference: SchemaNode): string | un
   if (node.kind === 'scalar' && /^\d+( +\d+)+$/.test(node.source)) return withSigns(node.source.split(/ +/), schema);
   const parts = node.kind === 'list' ? node.items : [node];
   const texts = parts.flatMap(part => (part.kind === 'scalar' && part.source !== '' ? [part.source] : []));
-  // A hint is one line.
+  // Suggest nothing unless all parts are plain values that fit into a hint of one line.
   if (texts.length === 0 || texts.length < parts.length || texts.join().length > 150) return undefined;
   if (schema.type === 'object' && schema.properties === undefined) return mappingOf(texts);
   if (node.kind !== 'list') return undefined;

@@ -21,7 +21,7 @@ export const EMBEDDED_FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'a
 export function checkFileCharacters(text: string): SourceFinding[] {
   const anywhere = matches(text, forbidden, 0);
   const found = anywhere.length > 0 ? anywhere : untilError(text, findNonAsciiCharacters(text));
-  // Name all characters of a kind like the first one, because equal messages are merged later.
+  // Describe similar characters with the name of the first one, so that their messages are equal and get merged later.
   const kinds = new Map<string, CharacterName>();
   const variables = anywhere.length > 0 || found.length === 0 ? [] : envValueSpans(text);
   return found.map(({ character, at }) => {
@@ -45,7 +45,7 @@ export interface NonAsciiCharacter {
 
 /** Returns the non-ASCII characters outside comments and embedded files, in the order of the file. */
 export function findNonAsciiCharacters(text: string): NonAsciiCharacter[] {
-  // Most files have none at all.
+  // Skip the slow tokenizing for a file that is all ASCII, as most are.
   const outside = text.search(foreign) < 0 ? [] : outsideOfComments(text);
   return outside.length === 0 ? [] : outsideOfFiles(text, outside);
 }
@@ -67,7 +67,10 @@ function matches(text: string, wanted: RegExp, offset: number): NonAsciiCharacte
   });
 }
 
-/** @param found in the order of the file */
+/**
+ * Drops the characters that are inside files embedded in cluster.yaml.
+ * @param found in the order of the file
+ */
 function outsideOfFiles(text: string, found: readonly NonAsciiCharacter[]): NonAsciiCharacter[] {
   const free = embeddedFileSpans(text);
   let next = 0;
@@ -77,7 +80,7 @@ function outsideOfFiles(text: string, found: readonly NonAsciiCharacter[]): NonA
   });
 }
 
-/** Returns the spans of all embedded files, in the order of the file. */
+/** Returns the position in cluster.yaml of each file that is embedded there, as under `fe_files`, in order. */
 export const embeddedFileSpans = (text: string): Span[] => valuesBelow(EMBEDDED_FILE_KEYS, text);
 
 /** Returns the spans of all values under `fe_env` and `be_env`, without their quotes. */
@@ -123,7 +126,10 @@ const refuse = ({ name, meant }: CharacterName, at: Span): SourceFinding => ({
   hint: meant === '' ? 'Delete it, or type the line again.' : `Type ${typed(meant)} in its place, or the line again.`,
 });
 
-/** The program that reads the variable may need this very character or its look-alike, so the user must choose. */
+/**
+ * Reports a look-alike character in an environment variable. The program that reads the variable may need this very
+ * character or its ASCII twin, so the user must choose.
+ */
 const inVariable = (character: string, name: CharacterName, at: Span): SourceFinding => ({
   ...refuse(name, at),
   hint: `Type ${typed(name.meant)} in its place. To keep it, write \`${escaped(character)}\` between double quotes.`,

@@ -77,7 +77,7 @@ function intendedSibling(line: Line, above: readonly Line[]): { sibling: Line | 
   return { sibling: above.findLast(({ columns }) => columns.includes(nearest)) ?? above.at(-1), column: nearest };
 }
 
-/** `at` is another line if the mistake is there. */
+/** A message and a hint about a line. `at` is set if the mistake is in another line than the one that was checked. */
 type LineMistake = readonly [message: string, hint: string, at?: Line] | undefined;
 
 /** Returns the lines that have content, in the order of the file. */
@@ -124,7 +124,10 @@ function wrongForm({ content }: Line): LineMistake {
   return ['This line is neither `key: value` nor an entry `- value`.', 'Complete it, or delete it.'];
 }
 
-/** @param above all lines before this one */
+/**
+ * Finds a mistake in a line's indentation.
+ * @param above all lines before this one
+ */
 function wrongColumn(line: Line, above: readonly Line[], text: string): LineMistake {
   const [column = 0] = line.columns;
   const previous = above.at(-1);
@@ -147,7 +150,7 @@ function wrongColumn(line: Line, above: readonly Line[], text: string): LineMist
 export const keyOfShortEntry = (text: string): string | undefined =>
   /^\d+(\.\d+){3}$/.test(text) ? 'address' : /^\/\S*$/.test(text) ? 'path' : undefined;
 
-/** A short entry such as `- 192.168.1.11` or `- /disk1` has no room for further keys. */
+/** Finds a key below a short list entry such as `- 192.168.1.11` or `- /disk1`, which cannot have further keys. */
 function keyBelowValue(line: Line, { columns, content }: Line): LineMistake {
   const [dash = 0] = columns;
   const key = keyOfShortEntry(content);
@@ -159,7 +162,10 @@ function keyBelowValue(line: Line, { columns, content }: Line): LineMistake {
   ];
 }
 
-/** @param beside the line above with which this one should align, and the column for both */
+/**
+ * Finds a missing or superfluous list dash.
+ * @param beside the line above with which this one should align, and the column for both
+ */
 function wrongDash(line: Line, above: readonly Line[], beside: { sibling: Line; column: number }): LineMistake {
   const dashed = line.columns.length > 1;
   if (!dashed && !isKey.test(line.content)) {

@@ -33,7 +33,8 @@ export function normalizeSource(written: string): NormalizedSource {
     if (found.length > 0) meant = applyCharacterEdits(written, [...meant.characters, ...found]);
   }
   const pasted = pastedConfEdits(meant.text).map(one => relocateEdit(one, meant.placed));
-  // These edits replace some characters anyway, such as a no-break space beside `=`.
+  // Where the edits for a pasted conf file overlap a character replacement, such as a no-break space beside `=`, they
+  // win.
   if (pasted.length > 0) meant = applyCharacterEdits(written, overlayEdits(meant.characters, pasted));
   const quotes = quoteFlowValues(meant.text).map(one => relocateEdit(one, meant.placed));
   if (quotes.length > 0) meant = applyCharacterEdits(written, overlayEdits(meant.characters, quotes));
@@ -83,7 +84,7 @@ type CharacterReader = (found: NonAsciiCharacter, text: string) => string | unde
 const readBlank: CharacterReader = ({ character, at }, text) => {
   if (character.replace(ZERO_WIDTH_CHARACTERS, '') === '') return '';
   if (!/\p{Zs}/u.test(character)) return undefined;
-  // A full-width blank is as wide as two others, with which it has to align.
+  // In indentation, a full-width blank becomes two spaces, because it is displayed that wide.
   return character === '\u3000' && lineBefore(text, at).trim() === '' ? '  ' : ' ';
 };
 
@@ -114,7 +115,7 @@ const withBlank = (sign: string, text: string, { end }: Span): string =>
 
 const readLetter: CharacterReader = ({ character, at, isQuoted }, text) => {
   const { meant } = describeCharacter(character);
-  // A quote within quotes would end them.
+  // Leave a look-alike quote or backslash inside a quoted value alone: its ASCII form would end or alter the value.
   if (meant === '' || (isQuoted && /["'\\]/.test(meant))) return undefined;
   const isDash = meant === '-' && lineBefore(text, at).trim() === '' && /[^\p{Pd}−]/u.test(text.charAt(at.end));
   return isDash ? withBlank(meant, text, at) : meant;
@@ -143,7 +144,7 @@ function pastedConfEdits(text: string): TextEdit[] {
       block.lines ??= column;
       if (column === block.lines) block.isPasted = confLineEdits(line, start).length > 0;
       if (block.isPasted !== true) continue;
-      // A conf file does not mind indentation, but YAML would add such a line to the value above it.
+      // Remove extra indentation: a conf file ignores it, but YAML would append such a line to the value above.
       if (column > block.lines) edits.push({ from: start + block.lines, to: start + column, text: '' });
       edits.push(...confLineEdits(line, start));
       continue;
@@ -187,7 +188,7 @@ const SPLIT_IN_FLOW_STYLE =
 /** Returns edits that quote such values, so that they mean the same between braces as on a line of their own. */
 function quoteFlowValues(text: string): TextEdit[] {
   const values = new Map([...text.matchAll(SPLIT_IN_FLOW_STYLE)].map(({ 0: value, index }) => [index, value]));
-  // Most files have none at all.
+  // Skip the slow tokenizing if no value needs quotes, as in most files.
   if (values.size === 0) return [];
   return [...yamlTokens(text)].flatMap(({ token, offset, inScalar }) => {
     const value = values.get(offset);

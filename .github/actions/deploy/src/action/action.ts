@@ -105,7 +105,10 @@ async function publish(report: RunReport): Promise<void> {
   if (VERBS[report.mode].watchesDrift) await keepDriftIssue(report);
 }
 
-/** Fails the job if the differences reach no issue, because a green run would hide them. */
+/**
+ * Publishes the drift issue. If that fails although there are differences, fails the job, because a green run would
+ * hide them.
+ */
 async function keepDriftIssue(report: RunReport): Promise<void> {
   const token = secretInput('github-token');
   if (token === null) return;
@@ -125,7 +128,7 @@ async function outputTouchedClusters(): Promise<void> {
   printToJobLog(all.length === 0 ? 'No cluster has changed.\n' : `${clusterListText(all)}\n`);
 }
 
-/** Looks for a newer release of this program, and keeps a pull request with it. */
+/** Looks for a newer release of this program, and opens or updates the pull request that installs it. */
 async function runUpdate(): Promise<void> {
   const token = secretInput('github-token');
   if (token === null) throw invalidInputError('github-token', 'is empty');

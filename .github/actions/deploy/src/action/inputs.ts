@@ -13,7 +13,7 @@ export type ClusterFiles = Pick<ClusterLocation, 'file' | 'generated'>;
 
 const atTop = (): ClusterFiles => ({ file: clusterLocation('.', null).file, generated: 'generated' });
 
-/** Returns the files that the workflow names, which are by default those of the cluster at the top. */
+/** Returns the files that the step's inputs name. The default is the cluster in the repository's root folder. */
 const namedFiles = (): ClusterFiles => ({
   file: stepInput('cluster') || atTop().file,
   generated: stepInput('generated') || atTop().generated,
@@ -22,7 +22,7 @@ const namedFiles = (): ClusterFiles => ({
 /** Returns the one cluster that the step is about. */
 export function clusterOfStep(): ClusterFiles {
   const [files, name] = [namedFiles(), stepInput('cluster-name')];
-  // Without a cluster at the top, an error about its files would not say which clusters there are.
+  // If the root folder has no cluster but other folders do, look up by name: that error lists the existing clusters.
   const isNone = isDeepStrictEqual(files, atTop()) && !existsSync(files.file) && findClusters('.').length > 0;
   return name !== '' || isNone ? clusterNamed(name, repositoryClusters('.')) : files;
 }

@@ -39,7 +39,7 @@ export async function writeReportFiles(report: RunReport): Promise<string> {
   return folder.path;
 }
 
-/** A name that came from a machine must not lead out of the folder. */
+/** Sanitizes a log name that came from a machine, so that its path cannot lead out of the report folder. */
 const safeName = (name: string): string =>
   name
     .split('/')

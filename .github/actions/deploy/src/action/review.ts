@@ -88,7 +88,7 @@ async function reviewCluster(
     return [done];
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
-    // The comment may still show the plan of an earlier commit.
+    // Replace the pull request's comment with the error, or it would still show the plan of an earlier commit.
     const text = await commentOnFailedReview(error.problem, review, process.env);
     if (text !== null) await publishText(text, token);
     failJob(error);
@@ -102,8 +102,8 @@ async function publishText(text: ReviewComment, token: string | null): Promise<v
 }
 
 /**
- * Only warns if there is no comment, because the plan is in the job summary too. Fails if a comment still shows the
- * plan of an earlier commit, because people would approve that one.
+ * Publishes the plan as a comment. If that fails, only warns, because the job summary has the plan too. But fails the
+ * job if an old comment still shows the plan of an earlier commit, because people would approve that plan.
  */
 async function commentOn(text: ReviewComment, token: string | null): Promise<void> {
   try {
@@ -134,7 +134,7 @@ interface ReviewComment {
   readonly pull: number | null;
   /** The commit that the text is about, or ''. */
   readonly commit: string;
-  /** False if the text only replaces an earlier one, because it says that nothing changes. */
+  /** False if the text only says that nothing changes. It then updates an existing comment, but creates no new one. */
   readonly isNews: boolean;
 }
 
@@ -232,7 +232,8 @@ export async function commentOnFailedReview(
 
 /**
  * Warns of machines whose host key is unknown, because a deploy cannot log in there.
- * @param before machines without a key at the base commit: if there are any, the keys are kept somewhere else
+ * @param before the machines without a host key at the base commit. If there are any, no warning is given, because the
+ * keys are evidently kept outside the repository.
  */
 const withoutKey = (now: readonly string[], before: readonly string[], knownHosts: string): string[] =>
   now.length === 0 || before.length > 0
@@ -302,8 +303,8 @@ interface Event {
 }
 
 /**
- * Prefers the main that GitHub's trial merge used, which is the newest. The event has main as it was when the pull
- * request last changed.
+ * Returns the base commit to compare with. Prefers the commit of main that GitHub's trial merge used, because the event
+ * only has main as it was when the pull request last changed.
  */
 const baseOf = async (input: Pick<ReviewInput, 'base'>, { head, base }: Event): Promise<string> =>
   input.base || (await trialMergeBase(process.cwd(), head)) || base;

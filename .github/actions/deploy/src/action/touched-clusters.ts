@@ -7,9 +7,9 @@ import { runProgram } from '../base/run-program.ts';
 import { createGitHubClient, type Env, gitHubApiUrl } from '../remote/github/client.ts';
 
 /**
- * Returns the clusters that the commits since the last successful run of this workflow touch. The work of a run that
- * failed, or was cancelled or skipped, stays open in this way until a run has done it. Returns all clusters if the
- * event is no push, or if that run is not known.
+ * Returns the clusters whose files have changed since the last successful run of this workflow. So a later run picks up
+ * the changes of a run that failed, or was cancelled or skipped. Returns all clusters if the event is not a push, or if
+ * the last successful run is unknown.
  * @param token may read the runs of the workflow (`actions: read`)
  */
 export async function touchedClusters(
@@ -23,7 +23,10 @@ export async function touchedClusters(
   return paths === null ? all : all.filter(cluster => paths.some(path => pathTouchesCluster(path, cluster)));
 }
 
-/** @param path relative to the repository; host keys and the program itself are for all clusters */
+/**
+ * Whether a change of this file affects the cluster. Files in .github/, such as host keys, affect every cluster.
+ * @param path relative to the repository
+ */
 export function pathTouchesCluster(path: string, { folder }: Pick<ClusterLocation, 'folder'>): boolean {
   if (path.startsWith('.github/')) return true;
   if (folder !== null) return path.startsWith(`clusters/${folder}/`);
@@ -56,7 +59,7 @@ interface Runs {
 
 /** Returns the paths that differ between a commit and this checkout; null if the clone does not have that commit. */
 async function changedSince(commit: string): Promise<string[] | null> {
-  // A renamed file has touched its old folder too.
+  // `--no-renames` lists both paths of a moved file, because the cluster in its old folder has changed too.
   const args = ['diff', '--name-only', '--no-renames', '-z', commit, 'HEAD', '--'];
   const { exitCode, stdout } = await runProgram('git', args);
   return exitCode === 0 ? stdout.split('\0').filter(path => path !== '') : null;

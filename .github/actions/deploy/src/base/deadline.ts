@@ -8,8 +8,8 @@ interface Bounds {
 }
 
 /**
- * Settles with the work, its time limit or a signal, whichever comes first, and removes its listeners. The work itself
- * goes on until the owner of its stream closes that.
+ * Returns the result of `work`, or rejects as soon as the time limit ends or a stop signal fires. This does not cancel
+ * `work`: the caller has to close the stream that `work` waits on.
  */
 export function withDeadline<T>(work: Promise<T>, { ms, late, stops = [] }: Bounds): Promise<T> {
   return new Promise((resolve, reject) => {

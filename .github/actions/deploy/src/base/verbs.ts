@@ -12,27 +12,25 @@ interface Description {
   readonly afterwards?: string;
   /** The planner's task. */
   readonly intent: Intent;
-  /** A person changes the cluster by hand, and the record keeps the reason. */
+  /** The verb is a manual intervention, so the user must give a reason, which the audit record keeps. */
   readonly needsReason?: true;
-  /** It starts services, so the run needs their secrets. */
+  /** The verb starts services, so its run needs their secrets. */
   readonly startsServices?: true;
-  /** It applies everything that cluster.yaml declares. */
+  /** The verb applies everything that cluster.yaml declares. */
   readonly appliesAll?: true;
-  /** It does one task, and does not check whether the rest of the cluster is as declared. */
+  /** The verb does one task, and does not check whether the rest of the cluster is as declared. */
   readonly isOneTask?: true;
-  /** It previews a deploy, so the steps and refusals in its report are those of that deploy. */
+  /** The verb previews a deploy, so the steps and refusals in its report are those of that deploy. */
   readonly isPreview?: true;
-  /**
-   * It runs unattended to find differences. Everything wrong or unknown counts as a difference, and not as a failure.
-   */
+  /** The verb runs unattended to find drift. Anything wrong or unknown counts as a difference, not as a failure. */
   readonly watchesDrift?: true;
-  /** It copies databases to or from the bucket of the backups. */
+  /** The verb copies databases to or from the backup bucket. */
   readonly usesBucket?: true;
-  /** It sets the password of the StarRocks user, who may have none yet. */
+  /** The verb sets the password of the StarRocks user, who may have none yet. */
   readonly setsPassword?: true;
-  /** Its report names newer patch releases of StarRocks, because its readers may be about to change something. */
+  /** The verb's report mentions newer patch releases of StarRocks, because its readers may be planning a change. */
   readonly advises?: true;
-  /** The workflow `repair` does not offer it. */
+  /** The verb is for terminals only: the `repair` workflow does not offer it. */
   readonly inTerminal?: true;
 }
 

@@ -37,7 +37,7 @@ export async function askStarRocksPassword(
   const { user = ROOT_USER, password_env: variable } = cluster;
   if (variable === null || secretValue(process.env[variable]) !== '') return null;
   const verdictOn = attempt ?? (password => checkPassword(password, cluster, options));
-  // The user may have no password yet.
+  // Do not ask if a login without a password works: the StarRocks user has none yet.
   if (VERBS[mode].setsPassword && (await verdictOn(null)) === 'right') return null;
   const question = `StarRocks password of ${user} on ${cluster.cluster}`;
   for (let left = TRIES; left > 0; left -= 1) {

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 
-/** CI systems and cron may give a job a terminal that nobody looks at. */
+/** How long a question waits for an answer. CI systems and cron may give a job a terminal that nobody watches. */
 const LIMIT_MINUTES = 5;
 
 /** CI systems set `CI` for their jobs. */
@@ -21,7 +21,7 @@ export function hideDuringQuestions(of: Hide): void {
 
 /**
  * Asks for one line.
- * @param option an option that answers where nobody can
+ * @param option the command-line option to suggest if nobody answers
  * @returns null if the input ended (Ctrl-D), or if nobody answered within the time limit
  */
 export async function askLine(question: string, option = '--yes'): Promise<string | null> {
@@ -79,8 +79,7 @@ async function readAnswer(
   const answered = new Promise<string | null>(resolve => {
     reader.once('line', resolve).once('close', () => resolve(null));
   });
-  // Write this only now that the terminal hides what is typed: a password manager types at once when it sees the
-  // question.
+  // Print the question only after echo is off, because a password manager types as soon as it sees the question.
   output.write(question);
   let missing = 'The input ended before an answer.';
   const giveUp = (why: string) => {
@@ -89,7 +88,7 @@ async function readAnswer(
     reader.close();
   };
   const timer = setTimeout(() => giveUp(`Nobody answered within ${LIMIT_MINUTES} minutes.`), LIMIT_MINUTES * 60_000);
-  // An input that ended before the terminal began to hide what is typed arrives as NUL.
+  // Treat NUL as the end of input: a Ctrl-D that was typed before echo was switched off arrives as NUL.
   const watch = (typed: Buffer | string) => void (typed.includes('\0') && giveUp(missing));
   process.stdin.on('data', watch);
   // On Ctrl-C, readline would only close the question, so raise the signal again.

@@ -15,7 +15,7 @@ import type { CommandDefinition } from './command.ts';
 /** Options for a single cluster only. For example, several JSON texts are not JSON, and `--follow` never ends. */
 const SINGLE_CLUSTER_OPTIONS: ReadonlySet<string> = new Set(['json', 'hosts', 'service', 'follow']);
 
-/** The default of an option that names files of the cluster → the same files of another cluster. */
+/** Maps the default of a file option, such as `cluster.yaml`, to the path of that file for the chosen cluster. */
 type Files = ReadonlyMap<unknown, string>;
 
 const filesOf = (top: string, { file, generated }: ClusterLocation): Files =>
@@ -49,7 +49,7 @@ export async function runForClusters(
   const runs = { all: null as readonly Files[] | null, begun: 0, stopped: false };
   const stop = (): void => {
     runs.stopped = true;
-    // A run that shuts down cleanly has its own listener. Without one, exit now.
+    // Exit on Ctrl-C, unless a run has registered its own SIGINT listener to shut down cleanly.
     if (process.listenerCount('SIGINT') === 1) process.exit(130);
   };
   program.hook('preAction', (_, command) => {
@@ -92,7 +92,7 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusters'
     return [filesOf(top, clusters === 'new' ? existingOrNew(name, all, top) : clusterNamed(name, all))];
   const own = all.filter(({ folder }) => here !== null && folder === here.folder);
   const meant = own.length > 0 ? own : all;
-  // An import must not overwrite the only cluster just because it is the only one.
+  // A command that writes a new cluster file must not default to the only existing cluster, and overwrite its file.
   if (clusters === 'new' && own.length === 0 && all.length < 2) return [];
   const one = typed.find(option => SINGLE_CLUSTER_OPTIONS.has(option.attributeName()));
   if (meant.length > 1 && (one !== undefined || clusters !== 'each'))
@@ -104,7 +104,7 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusters'
   return meant.map(cluster => filesOf(top, cluster));
 }
 
-/** `npm run` starts programs in the top folder, and passes the person's own folder in INIT_CWD. */
+/** Returns the folder in which the user typed the command. `npm run` leaves that folder, but passes it in INIT_CWD. */
 function invocationFolder(): string {
   const { npm_lifecycle_event: script, INIT_CWD: started } = process.env;
   return script === undefined || started === undefined ? process.cwd() : started;

@@ -81,7 +81,10 @@ export async function openUserPool(options: KeyOptions, limitSeconds = LOGIN_S):
   });
 }
 
-/** A declared cluster trusts only the project's file, as in a deploy. With `--address`, ~/.ssh counts too. */
+/**
+ * Reads the trusted host keys from the project's known_hosts file, as a deploy does. With `--address`, also reads
+ * ~/.ssh/known_hosts.
+ */
 export const trustedHostKeys = ({ address, knownHosts }: KeyOptions): Promise<KnownHosts> =>
   address === undefined ? readKnownHosts(knownHosts) : readProjectAndUserKnownHosts(knownHosts);
 

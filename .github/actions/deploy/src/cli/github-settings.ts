@@ -178,7 +178,7 @@ interface Command {
   readonly text: string;
 }
 
-/** Quoted, so that no shell takes a bracket or a brace for a pattern. */
+/** Returns the `gh` commands that set up GitHub. Arguments are quoted, so that no shell expands brackets or braces. */
 const commands = (environment: string): readonly Command[] => [
   {
     of: 'environment',

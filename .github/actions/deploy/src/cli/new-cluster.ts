@@ -123,7 +123,7 @@ async function lookUp(name: string): Promise<string | null> {
   return found === null || found.address.startsWith('127.') ? null : found.address;
 }
 
-/** Returns the host keys that the person agrees to; a machine that shows none is named. */
+/** Fetches the machines' host keys and asks the user to confirm them. Returns [] unless the user says yes. */
 async function keysOf(hosts: readonly string[], port: number): Promise<readonly ScannedHostKey[]> {
   printNotice(`Asking ${plural(hosts.length, 'machine')} …`);
   const places = hosts.map(host => ({ host, port }));
@@ -135,7 +135,10 @@ async function keysOf(hosts: readonly string[], port: number): Promise<readonly 
   return said === 'yes' ? keys : [];
 }
 
-/** Every user but root needs sudo: containers write as root. */
+/**
+ * Returns the `ssh` section of the new cluster file, if it needs one. Users other than root need sudo: containers write
+ * as root.
+ */
 const sshSettings = (user: string, more: { readonly port?: number } = {}): Pick<NewCluster, 'ssh'> =>
   user === 'root' && more.port === undefined
     ? {}
@@ -206,7 +209,7 @@ export function commonDisks(machines: readonly NewMachineFacts[]): Disk[] {
     .slice(0, 4);
 }
 
-/** The usual folder, unless another disk has much more room. */
+/** Proposes the default data folder, or a folder on another disk if that disk has much more free space. */
 export function suggestDataFolder(disks: readonly Disk[]): string {
   const [best] = disks;
   const usual = disks.find(({ mount }) => mount === '/opt') ?? disks.find(({ mount }) => mount === '/');
@@ -215,7 +218,7 @@ export function suggestDataFolder(disks: readonly Disk[]): string {
   return `${best.mount}/starrocks-ha`;
 }
 
-/** Short, so that a machine that is off does not hold up the first setup. */
+/** The timeout for first contacting a new machine. It is short, so that a machine that is off does not delay `init`. */
 export const FIRST_CONTACT_TIMEOUT_S = 8;
 
 interface SshConfig {

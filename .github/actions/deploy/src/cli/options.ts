@@ -16,7 +16,7 @@ function portNumber(value: string): number {
   throw new InvalidArgumentError('A port is a number from 1 to 65535.');
 }
 
-/** Each is a list of arguments for `command.option`. */
+/** The options that several commands share, each as the list of arguments for `command.option`. */
 export const OPTION = {
   generated: ['--generated <folder>', 'the compiled folder', 'generated'],
   cluster: ['--cluster <file>', 'the cluster file', 'cluster.yaml'],
@@ -55,7 +55,7 @@ export const withReportOptions = (command: Command): Command =>
     .option('--details', 'every step, machine and row, and not only one screen; a file or a pipe always gets them')
     .option('--wide', 'the same, with every column of SHOW FRONTENDS and SHOW BACKENDS');
 
-/** Adds the logins for a command that inspects a cluster without a cluster.yaml. */
+/** Adds the login options of a command that inspects a cluster without a cluster.yaml. */
 export const withLookOptions = (command: Command): Command =>
   command
     .option('--user <name>', 'StarRocks user; the password is in STARROCKS_PASSWORD, or you are asked', 'root')
@@ -65,7 +65,7 @@ export const withLookOptions = (command: Command): Command =>
     .option('--known-hosts <file>', 'host keys, besides those in ~/.ssh/known_hosts', KNOWN_HOSTS_FILE)
     .option(...OPTION.identity);
 
-/** Adds the logins that count only together with `--address`. */
+/** Adds the login options that take effect only together with `--address`. */
 export const withAddressLoginOptions = (command: Command): Command =>
   command
     .option('--user <name>', `${USER_HELP}; with --address`)

@@ -43,8 +43,9 @@ export async function prepareMachines(
 const key = (host: string, check: string): string => `${host} ${check}`;
 
 /**
+ * Applies the fixes that one machine needs.
  * @param of.failures collects the addresses of the machines by error text
- * @returns the keys of what was done
+ * @returns a key (address and condition) for each fix that succeeded
  */
 async function prepareOne(
   examiner: Preparer,
@@ -62,7 +63,9 @@ async function prepareOne(
   return done;
 }
 
-/** A clock, for example, is right only some seconds after its program has started. */
+/**
+ * Milliseconds to wait before each check of the fixes. Some fixes take seconds to work, such as a clock's time sync.
+ */
 const PAUSES = [0, 3000, 10_000];
 
 async function examineUntilSettled(examiner: Preparer, done: ReadonlySet<string>): Promise<Examination> {

@@ -60,7 +60,7 @@ async function withReason(mode: Verb, options: TerminalOptions): Promise<Termina
   return typed ? { ...options, reason: typed } : options;
 }
 
-/** A terminal gets one screen. A file or a pipe gets all details, because it cannot ask for more. */
+/** Renders the report: as one screen for a terminal, and in full for a file, a pipe, `--details` or `--wide`. */
 const reportText = (report: RunReport, { details, wide }: TerminalOptions): string =>
   process.stdout.isTTY && details !== true && wide !== true
     ? runScreen(report, terminalColour())
@@ -70,12 +70,12 @@ const reportText = (report: RunReport, { details, wide }: TerminalOptions): stri
         wide: wide === true,
       });
 
-/** `shown`: the dry run that was shown, null where nobody is asked. */
+/** Whether the run may go ahead. `shown` is the dry run that the user decided on; null if nobody was asked. */
 type Consent =
   | { readonly given: true; readonly shown: RunReport | null }
   | { readonly given: false; readonly shown: RunReport };
 
-/** Without a terminal nobody is asked: scripts go on as they are. */
+/** Shows the plan and asks the user to confirm it. Without a terminal, consent counts as given, so scripts go on. */
 async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks): Promise<Consent> {
   if (VERBS[mode].question === undefined || options.dryRun === true || options.yes === true || !canAsk())
     return { given: true, shown: null };
@@ -95,7 +95,7 @@ async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks)
 export const isPlanRefused = (shown: RunReport): boolean =>
   !wouldDeployPartly(shown) && !shown.problems.every(isUnreachedHostProblem);
 
-/** A run may do what was shown, and nothing else. */
+/** Returns the approval that limits the run to the steps that the user saw; '' (no limit) if there is no such plan. */
 const approvalOf = (shown: RunReport | null): string =>
   shown === null || shown.approval === null ? '' : encodeApproval(shown.approval);
 
@@ -116,7 +116,7 @@ export interface TerminalOptions {
   readonly before?: string;
   /** Everything that is known of the run, and not only what fits on a screen. */
   readonly details?: boolean;
-  /** The same, with every column of the cluster's rows. */
+  /** Like `details`, and also prints every column of SHOW FRONTENDS and SHOW BACKENDS. */
   readonly wide?: boolean;
   /** Nobody is asked before something changes. */
   readonly yes?: boolean;

@@ -38,7 +38,10 @@ interface Agent {
   readonly keys: readonly Buffer[];
 }
 
-/** The file may also be the public half of a key in ssh-agent. Then the agent signs, and needs no passphrase. */
+/**
+ * Loads the key that `--identity` names. If that file is a public key or is encrypted, and ssh-agent has the same key,
+ * the agent signs, so no passphrase is needed.
+ */
 async function loadIdentity(file: string, { socket, keys }: Agent): Promise<Keyring> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw noKey(`The private key ${file} cannot be read: ${error.code ?? error}.`);
@@ -51,7 +54,8 @@ async function loadIdentity(file: string, { socket, keys }: Agent): Promise<Keyr
 }
 
 /**
- * As OpenSSH does: first keys of ssh-agent that are also in ~/.ssh, then its others, then those that only ~/.ssh has.
+ * Loads the user's keys in OpenSSH's order: those in both ssh-agent and ~/.ssh, then the agent's other keys, then those
+ * that only ~/.ssh has.
  */
 async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
   const paths = DEFAULTS.map(name => join(homedir(), '.ssh', name));
@@ -59,7 +63,7 @@ async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
   const files = read.filter(one => one instanceof FileKey);
   const holds = (own: FileKey, key: Buffer) => own.publicKey?.equals(key) === true;
   const usable = keys.filter(isSupportedKey);
-  // Programs that keep keys themselves leave only the public half in ~/.ssh.
+  // Read the .pub files too: an agent that stores private keys itself leaves only the public key in ~/.ssh.
   const publicKeys = await Promise.all(paths.map(publicFile));
   const inBoth = usable.filter(key =>
     [...publicKeys, ...files.map(file => file.publicKey)].some(own => own?.equals(key)),

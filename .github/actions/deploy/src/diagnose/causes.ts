@@ -128,7 +128,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   ),
   {
     code: 'D_PERMISSION',
-    // Healthy logs have similar lines about users without a privilege, and from Hadoop (`Permission denied: user=`).
+    // Keep the pattern narrow: healthy logs have similar lines about users without a privilege, and from Hadoop
+    // (`Permission denied: user=`).
     recognise: inLog(
       /Permission denied(?!: user=)|java\.nio\.file\.AccessDeniedException|\/(?:meta|storage|log|state)\b.*Operation not permitted|Operation not permitted, .*\/(?:meta|storage|log|state)\b/i,
     ),

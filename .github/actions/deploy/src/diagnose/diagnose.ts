@@ -24,7 +24,7 @@ import { evidenceOf, type NodeEvidence, unhealthyNodes } from './evidence.ts';
 import { firstLogError } from './logs.ts';
 import { containerStopped, crashesOnItsOwn } from './symptoms.ts';
 
-/** More causes for one node would only confuse. */
+/** The most causes to report for one node. More would only confuse the reader. */
 const PER_NODE = 3;
 
 /**
@@ -76,7 +76,10 @@ const CONSEQUENCES: ReadonlySet<Diagnosis['code']> = new Set([
 
 const isFollower = ({ service }: ClusterNode): boolean => service.kind === 'fe' && service.role === 'follower';
 
-/** Finds blocked connections that no unhealthy node has shown yet: all rows stay healthy, but queries fail. */
+/**
+ * Finds blocked connections that no node's diagnosis has reported. They can make queries fail while the leader shows
+ * every node healthy.
+ */
 function diagnoseBlockedRoutes(
   v: ClusterView,
   answers: ReadonlyMap<string, ProbeAnswer>,
@@ -171,8 +174,8 @@ interface UnreachedCause {
 }
 
 /**
- * Matches the text of our own problems, because nothing else is known of a machine that was not reached. The first
- * match wins.
+ * The causes for a machine that was not reached. They are recognised by this tool's own error text, because nothing
+ * else is known of that machine. The first match wins.
  */
 const UNREACHED: readonly UnreachedCause[] = [
   {
@@ -237,7 +240,7 @@ const SILENT: Omit<UnreachedCause, 'sign'> = {
   todo: 'Look at the machine’s console; set `maintenance: true` for it while it is away.',
 };
 
-/** Conditions that hide all nodes of a machine that answered; the first match wins. */
+/** If a machine answers but fails one of these conditions, none of its nodes can be checked. The first match wins. */
 const HIDING: readonly (readonly [Diagnosis['code'], Condition])[] = [
   ['D_OTHER_CLUSTER', NOT_IN_OTHER_CLUSTER],
   ['D_PERMISSION', HAS_ROOT_RIGHTS],

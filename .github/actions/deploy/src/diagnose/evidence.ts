@@ -21,7 +21,7 @@ import { cleanLogLines, linesAfterLast, linesSinceLastUp } from './logs.ts';
 export interface NodeEvidence {
   readonly v: ClusterView;
   readonly node: ClusterNode;
-  /** ErrMsg of its row; '' if there is none. */
+  /** The node's ErrMsg in SHOW FRONTENDS or SHOW BACKENDS; '' if there is none. */
   readonly error: string;
   /** null if the machine was not asked or gave no answer. */
   readonly answer: ProbeAnswer | null;
@@ -78,7 +78,7 @@ function relevantLogs(logs: ProbeAnswer['logs']): ProbeAnswer['logs'] {
   return console.length > 0 ? console : logs.filter(log => !ONLY_WARNINGS.test(log.name));
 }
 
-/** These files never say that the process is up, and `fe.log` and `be.INFO` have the same lines. */
+/** Matches the warning logs. They never say that the process is up, and `fe.log` and `be.INFO` have their lines too. */
 const ONLY_WARNINGS = /\/(?:fe\.warn\.log|(?:be|cn)\.WARNING)$/;
 
 /** Returns the unhealthy nodes, except those on machines in maintenance. */
@@ -87,12 +87,13 @@ export const unhealthyNodes = (v: ClusterView): ClusterNode[] =>
     node => !node.host.maintenance && !isNodeUp(node, EMPTY_RUN_MEMORY) && !(v.rows === null && isWellAlone(node)),
   );
 
-/** While no FE leads there are no rows, so a BE counts as healthy if it answers and has its data. */
+/** Whether a BE answers and has its data. That counts as healthy while there is no leader to report on the BE. */
 const isWellAlone = (node: ClusterNode): boolean =>
   node.service.kind === 'be' && node.answers === true && !hasLostData(node);
 
 /**
- * StarRocks' own log files survive the container. The container's log has the lines of fe.log and all lines of a BE.
+ * The log files to read for each kind of node. They survive the container, whose own log has the lines of fe.log and
+ * all lines of a BE.
  */
 const FILES: Readonly<Record<'fe' | 'be' | 'cn', readonly string[]>> = {
   fe: ['fe.log', 'fe.warn.log', 'fe.out'],
@@ -124,8 +125,8 @@ export const logQuestions = (host: CompiledHost, service: ServiceName | null): P
     );
 
 /**
- * Returns the questions for each machine whose answers tell the causes apart. The machine that needs a connection tests
- * it.
+ * Returns the probes to run on each machine in order to tell the causes apart. A connection is tested from the machine
+ * that needs it.
  */
 export function diagnosisQuestions(desired: ClusterJson, world: World): Map<string, ProbeQuestion[]> {
   const v = readOnlyView(desired, world);

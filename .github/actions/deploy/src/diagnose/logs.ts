@@ -54,7 +54,10 @@ const LEVELLED = /^\S+ \S+ (?:DEBUG|INFO|WARN|ERROR|FATAL) |^[IWEF]\d{4,8} /;
 const SEVERE = /^\S+ \S+ (?:ERROR|FATAL) |^[EF]\d{4,8} /;
 /** Matches a stack frame of Java or of a BE. */
 const FRAME = /^\s+(?:at |\.\.\. \d+ more|@ +0x)/;
-/** A BE logs one step of a normal stop as an error, and its start script tries to raise the limit of open files. */
+/**
+ * Matches errors that do no harm: a BE logs one step of a normal stop as an error, and its start script may fail to
+ * raise the limit of open files.
+ */
 const HARMLESS = /\] (?:BE|CN) exit step \d+: |: ulimit: open files: /;
 /** Matches the lines of our entrypoints. Except for those of every normal start, they explain a refusal to start. */
 const ENTRYPOINT = /-entrypoint: /;
@@ -131,8 +134,8 @@ export function firstLogError(text: string): string | null {
 }
 
 /**
- * A healthy cluster has these exits too: an FE loses the leadership, misses the other followers or has to copy their
- * log; an entrypoint has waited for an FE in vain. The container tries again, and that may help.
+ * Matches exits that also happen in a healthy cluster: an FE loses the leadership, misses the other followers or has to
+ * copy their log; an entrypoint has waited for an FE in vain. The container's next start may succeed.
  */
 const NORMAL_END =
   /transfer FE type from LEADER to|UnknownMasterException|InsufficientReplicasException|RestartRequiredException|InsufficientLogException|RollbackException|no FE of the cluster answered within|no FE registered this BE within|changed: starting over/;

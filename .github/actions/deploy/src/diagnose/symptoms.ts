@@ -17,7 +17,7 @@ export const inLog =
   ({ log }) =>
     lastMatchingLine(log, sign);
 
-/** Looks only at a wait that may still go on, because every healthy join waits a little. */
+/** Searches only the log lines since the node's last wait ended, because every healthy join logs a short wait. */
 export const inLogWhileWaiting =
   (sign: RegExp): Symptom =>
   ({ waiting }) =>
@@ -77,7 +77,7 @@ export function fullDockerDisk(evidence: NodeEvidence): string | null {
   return free < FULL ? `${formatGigabytes(free)} free on the disk of Docker's own folder` : null;
 }
 
-/** The kernel log also has kills of other programs, and old ones. */
+/** Matches the node's process name in an OOM kill. The kernel log also has kills of other programs, and old ones. */
 const KILLED = { fe: /\(java\)/, be: /\(starrocks_be\)/ };
 
 export function outOfMemory(evidence: NodeEvidence): string | null {
@@ -93,7 +93,7 @@ export function outOfMemory(evidence: NodeEvidence): string | null {
     : null;
 }
 
-/** Other processors, such as ARM, need no AVX2. */
+/** Finds a crash from missing AVX2 in the log. Skips processors other than x86-64, which need no AVX2. */
 export const illegalInstruction: Symptom = evidence =>
   machineFact(evidence, 'avx2') === '-' ? null : lastMatchingLine(evidence.log, /SIGILL|Illegal instruction/);
 
@@ -106,7 +106,10 @@ export function takenPort({ node }: NodeEvidence): string | null {
   return stranger === undefined ? null : `port ${stranger.port} is held by ${stranger.service ?? stranger.owner}`;
 }
 
-/** Docker counts restarts over the whole life of a container: only a young process shows that they go on. */
+/**
+ * Only a process younger than this can be in a crash loop. Docker's restart count alone cannot tell, because it covers
+ * the container's whole life.
+ */
 const YOUNG_SECONDS = 120;
 const MANY_RESTARTS = 2;
 
@@ -129,7 +132,7 @@ export function crashLoop(evidence: NodeEvidence): string | null {
 export const crashesOnItsOwn = (evidence: NodeEvidence): boolean =>
   crashLoop(evidence) !== null && !exitMayBeTransient(evidence.log);
 
-/** Returns the cluster id on the node's disk and the one in the rows; null if they agree or one is unknown. */
+/** Returns the cluster ids on the node's disk and in SHOW FRONTENDS; null if they agree or one is unknown. */
 function clusterIds({ v, node }: NodeEvidence): { readonly disk: string; readonly rows: string } | null {
   const rows = v.rows?.frontends[0]?.cluster_id;
   const data = node.service.kind === 'fe' ? node.machine?.fe : node.machine?.be[node.service.name];
@@ -141,8 +144,8 @@ const frontendsOf = ({ v }: NodeEvidence, id: string): number =>
   v.frontends.filter(({ machine }) => machine?.fe.cluster_id === id).length;
 
 /**
- * Detects rows of a foreign cluster. An FE that founded its own cluster answers with its own rows, and no FE
- * contradicts it while the true leader is down. The data of all other nodes must then stay where it is.
+ * Detects that SHOW FRONTENDS came from another cluster. An FE that founded its own cluster answers for that one, and
+ * no FE contradicts it while the true leader is down. The data of all other nodes must then stay where it is.
  */
 export function rowsOfAnotherCluster(evidence: NodeEvidence): string | null {
   const ids = clusterIds(evidence);
@@ -153,7 +156,10 @@ export function rowsOfAnotherCluster(evidence: NodeEvidence): string | null {
     : null;
 }
 
-/** Compares the id on the disk with that of the rows, because ErrMsg stays empty for the first half minute (seen). */
+/**
+ * Compares the cluster id on the node's disk with the one in SHOW FRONTENDS. ErrMsg cannot be used for this: on a real
+ * cluster it stays empty for the first half minute.
+ */
 export function clusterIdMismatch(evidence: NodeEvidence): string | null {
   const ids = clusterIds(evidence);
   return ids === null || rowsOfAnotherCluster(evidence) !== null
@@ -161,7 +167,7 @@ export function clusterIdMismatch(evidence: NodeEvidence): string | null {
     : `cluster id ${ids.disk} on the disk, and ${ids.rows} in SHOW FRONTENDS`;
 }
 
-/** FrontendOptions.initAddrUseIp logs the address that it took. */
+/** Detects an FE that chose another IP than the declared one. FrontendOptions.initAddrUseIp logs the choice. */
 export function addressMismatch({ node, log }: NodeEvidence): string | null {
   const line = lastMatchingLine(log, /Use IP init local addr, IP: /);
   const [, logged] = /IP: \S*\/(\d+\.\d+\.\d+\.\d+|[\da-f]+:[\da-f:]+)/.exec(line ?? '') ?? [];
@@ -171,7 +177,7 @@ export function addressMismatch({ node, log }: NodeEvidence): string | null {
     : line;
 }
 
-/** Followers that no deploy has reached yet have no vote. */
+/** Whether the FE has a vote: it must be a follower that a deploy has already started. */
 const votes = (node: FeNode): boolean => node.service.role === 'follower' && !neverRan(node);
 
 export function lostQuorum({ v }: NodeEvidence): string | null {
@@ -200,7 +206,10 @@ export function wrongFeHost({ v, waiting }: NodeEvidence): string | null {
   return isFe && Number(port) === v.desired.fe_ports.query_port ? null : line;
 }
 
-/** Skips FEs that nobody has deployed yet: they refuse connections too, but nobody waits for them. */
+/**
+ * While there is no leader, finds a connection that a deployed FE refuses. FEs that are not deployed yet refuse
+ * connections too, but no node waits for them.
+ */
 export function refusedByPeer({ v, routes }: NodeEvidence): string | null {
   if (v.rows !== null) return null;
   const deployed = new Set(v.frontends.filter(fe => fe.container !== null).map(fe => fe.host.address));
@@ -220,7 +229,7 @@ export function answerTimedOut({ v, node }: NodeEvidence): string | null {
   return isTimedOutAnswer(answer) ? answer.reason : null;
 }
 
-/** Docker restarts a container that exits by itself, so somebody must have stopped this one. */
+/** Detects a container that somebody stopped or paused. Docker would have restarted one that exited by itself. */
 export const containerStopped: Symptom = ({ node }) =>
   node.container?.state === 'exited' || node.container?.state === 'paused'
     ? `its container is ${node.container.state}`

@@ -112,7 +112,7 @@ const MESSAGE_LINES = 3;
  */
 export function doctorScreen(all: readonly DoctorCheck[], next: readonly string[], colour: ColourMode): string {
   const wrong = groupChecks(all.filter(({ level }) => level === 'fail' || level === 'warn'));
-  // `--fix` lists its changes itself.
+  // Leave out warnings that `--fix` can repair, because `--fix` lists its changes itself.
   const told = wrong.filter(({ first: one }) => one.level === 'fail' || one.changes === undefined);
   const notes = told
     .toSorted((a, b) => Number(b.first.level === 'fail') - Number(a.first.level === 'fail'))
@@ -130,7 +130,7 @@ export function doctorScreen(all: readonly DoctorCheck[], next: readonly string[
   ].join('\n');
 }
 
-/** Only a failed check that `--fix` cannot repair has its command on the screen. */
+/** Turns a check into a note. Includes the repair command only for a failed check that `--fix` cannot repair. */
 const checkNote = ({ first: one, hosts, text }: CheckGroup): Note =>
   newNote({
     severity: one.level === 'fail' ? 'error' : 'warning',

@@ -62,7 +62,7 @@ const driftKey = ({ where, name }: DriftRow): string => `${where} ${name}`.slice
 
 const FIRST_SEEN_COMMENT = /<!-- starrocks-ha:seen ([A-Za-z0-9+/=]*) -->/;
 
-/** The issue itself stores when each difference was first seen. */
+/** Reads when each difference was first seen. These times are stored in a hidden comment in the issue's text. */
 function readFirstSeen(body: string | null): Record<string, string> {
   try {
     const packed = Buffer.from(FIRST_SEEN_COMMENT.exec(body ?? '')?.[1] ?? '', 'base64');
@@ -76,7 +76,7 @@ function readFirstSeen(body: string | null): Record<string, string> {
 
 /** Limit in characters, so that the stored times never make the issue too long. */
 const MAX_PACKED_LENGTH = 24_000;
-/** People who can edit the issue must not be able to fill this program's memory. */
+/** Limits the unpacked size of the stored times, so that an edited issue cannot exhaust this program's memory. */
 const MAX_UNPACKED_BYTES = 4 * 2 ** 20;
 
 /** Stores as many of the first entries as fit. */
@@ -160,7 +160,7 @@ function mergeRows(all: readonly DatedDriftRow[]): DatedDriftRow[] {
   }));
 }
 
-/** More lines would take the space of the current differences. */
+/** The most resolved differences that the issue lists. More would take the space of the current ones. */
 const MAX_GONE_LINES = 50;
 
 const listSection = (rank: number, title: string, body: readonly string[]): PageSection =>

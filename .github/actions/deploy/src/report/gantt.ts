@@ -4,7 +4,7 @@ import type { TimelineBar } from '../planner/plan/timeline.ts';
 import { stepTitle } from '../planner/world/step.ts';
 import { PAGE_WIDTH, padToWidth, textWidth } from './terminal-text.ts';
 
-/** A larger drawing is unreadable. */
+/** A timeline with more bars than this is not drawn, because it would be unreadable. */
 const MAX_BARS = 60;
 
 /** Returns `1:05` for 65. */
@@ -16,8 +16,8 @@ const mermaidName = (text: string): string =>
   (shortIpv6(text)?.replaceAll(':', '-') ?? text).replace(/[^A-Za-z0-9 .-]/g, '').slice(0, 60);
 
 /**
- * Mermaid reads a plain number as milliseconds, so that all bars would start together, and shows times in the
- * reader's time zone. So a second of the plan becomes a time of day.
+ * Formats a second of the plan as a date and time for Mermaid. A plain number would not do: Mermaid reads it as
+ * milliseconds, so that all bars would start together, and shows it in the reader's time zone.
  */
 const mermaidTime = (second: number): string =>
   new Date(DAY + second * 1000).toISOString().slice(0, 19).replace('T', ' ');

@@ -264,7 +264,10 @@ function failureReasons({ problems, findings }: RunReport): Note[] {
     .map(finding => ({ ...deviationNote(finding, 'The cluster'), code: 'E_VERIFY' }));
 }
 
-/** A node's diagnosis counts only if the note names its service: the machine's other nodes may fail differently. */
+/**
+ * Finds the diagnosis that explains a note. The diagnosis of a single node counts only if the note names that node's
+ * service, because other nodes on the machine may fail for other reasons.
+ */
 function causeOf({ places: [place], step, message }: Note, diagnoses: readonly Diagnosis[]): Note | undefined {
   if (place === undefined) return undefined;
   const isNamed = (node: string): boolean =>

@@ -26,7 +26,7 @@ import {
 export const machineStates = (seen: ClusterMembers): MachineState[] =>
   membersByMachine(seen).map(machine => {
     const { address, frontend, backends, compute_nodes } = machine;
-    // The row of a dead BE keeps its last numbers, even if its disk has filled up since.
+    // Count only living BEs: SHOW BACKENDS keeps the last disk usage of a dead one, which may be out of date.
     const used = backends
       .filter(({ alive }) => alive)
       .map(({ raw }) => Number.parseFloat(raw['MaxDiskUsedPct'] ?? ''))
@@ -56,7 +56,10 @@ function countNodes(kind: NodeCount['kind'], rows: readonly BackendRow[], seen: 
   return { kind, count: rows.length, alive: rows.filter(({ alive }) => alive).length, ...(silent && { silent }) };
 }
 
-/** `alive` is also false for an FE that did not confirm the leader in time. `raw` has the leader's own value. */
+/**
+ * Whether the leader shows the node alive. Checks `raw` too, because this program sets `alive` to false for an FE that
+ * did not confirm the leader in time.
+ */
 const isAliveForLeader = (row: MemberRow | null): boolean => row !== null && (row.alive || row.raw['Alive'] === 'true');
 
 /** Whether the node has been deployed, and its row or its own answer shows if it runs. */
@@ -69,7 +72,7 @@ export function declaredMachineStates(
   thin_tables: Known<LowReplicaTables> = unknown('not asked'),
 ): MachineState[] {
   const v = readOnlyView(desired, world);
-  // Machines that left while they were down may run again: the cluster does not know their nodes.
+  // Show a removed node only while the cluster may still list it. Its machine may run again after it was dropped.
   const isMember = (node: ClusterNode): boolean => v.rows === null || node.row !== null;
   const isLate = (node: ClusterNode): boolean => isTimedOutAnswer(world.answers[node.key]);
   const silent = new Set<MemberRow>();
@@ -157,7 +160,10 @@ function effectOnLowReplicaTables({ thin_tables }: ClusterMembers): FailureEffec
   return two_replicas.length > 0 ? [{ severity: 'loads', why: `no loads into ${count(two_replicas)}` }] : [];
 }
 
-/** The replicas of unhealthy tablets were not read, so only a dead BE shows that some are missing. */
+/**
+ * Estimates what this machine's failure would cost while some tablets are unhealthy. The places of their replicas are
+ * not known here, so the estimate counts the other machines with a dead BE.
+ */
 function effectOnUnhealthyTablets(
   { address }: MachineMembers,
   { tablets, thin_tables, backends }: ClusterMembers,

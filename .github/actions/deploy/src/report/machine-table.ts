@@ -60,7 +60,7 @@ const EFFECT_STYLES: Readonly<Record<FailureSeverity, TextStyle | null>> = {
   none: 'green',
 };
 
-/** Machines that are alike share a line, or thirty of them would fill the screen. */
+/** Renders the table of machines. In a large cluster, machines in the same state share a line, to fit the screen. */
 export function machineTable(
   machines: readonly MachineState[],
   paint: (style: TextStyle, text: string) => string,
@@ -90,7 +90,7 @@ export function machineTable(
   ];
 }
 
-/** Host names may be longer than the page. */
+/** The most characters of a host name that the table shows, because a name may be wider than the page. */
 const LONGEST_NAME = 26;
 
 /** Up to this number, each machine has its own line. */

@@ -146,7 +146,7 @@ function largestFitting(high: number, fits: (count: number) => boolean): number 
   return low;
 }
 
-/** If no line of a section fits, its head is useless too. */
+/** Returns a section cut to `kept` lines of its body. If none of them fits, drops its heading too. */
 function linesOf(section: PageSection, kept: number): readonly string[] {
   if (kept === DROPPED || (kept === 0 && section.body.length > 0)) return [];
   return [...section.before, ...section.body.slice(0, kept), ...section.after];

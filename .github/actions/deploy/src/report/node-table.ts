@@ -10,7 +10,7 @@ export interface TableRoom {
   readonly wide: boolean;
 }
 
-/** For reports in files. */
+/** Shows every column at full width, for reports that go into files. */
 export const UNLIMITED_ROOM: TableRoom = { columns: Number.POSITIVE_INFINITY, wide: true };
 
 /** StarRocks' names, the most important first: a narrow terminal drops the last ones. */
@@ -27,7 +27,7 @@ const HEALTHY_VALUES: Readonly<Record<string, string>> = {
   ClusterDecommissioned: 'false',
 };
 
-/** Longer texts would leave no space for the columns that identify the node. */
+/** Returns the widest that a cell may be, so that the columns that identify the node still fit. */
 const longestCell = (columns: number): number => Math.min(60, Math.max(20, columns - 45));
 
 /** Returns a table with as many of the important columns as fit; '' for no rows. */

@@ -26,7 +26,7 @@ interface PlanPhase {
   readonly seconds: number | null;
 }
 
-/** These steps take nothing down and belong to every phase, so they are not shown. */
+/** Steps that the plan does not show, because they stop no node and occur in every phase. */
 const HIDDEN_ACTIONS: ReadonlySet<StepAction> = new Set(['prepare', 'remember', 'track']);
 /** These steps only support the phase before or after them. */
 const SUPPORTING_ACTIONS: ReadonlySet<StepAction> = new Set(['note', 'hold', 'resume', 'image', 'copy', 'rename']);
@@ -36,7 +36,7 @@ interface WaveGroup {
   readonly waves: WaveReport[];
   readonly before: Set<string>;
   readonly afterwards: Set<string>;
-  /** Time that copies of data take before its waves. */
+  /** Seconds spent on copying data folders before the waves of this group. */
   copies: number;
 }
 
@@ -71,7 +71,7 @@ export function planPhases(all: readonly WaveReport[]): PlanPhase[] {
   return groups.map(phaseOf);
 }
 
-/** The title is part of the key, because the restart of the leader must stay a separate phase. */
+/** Returns the key by which waves merge into a phase. It includes the title, so the leader's restart stays separate. */
 const phaseKey = ({ title, steps }: WaveReport): string =>
   JSON.stringify([title, [...new Set(steps.map(({ action, service }) => `${action} ${kindOf(service)}`))].sort()]);
 

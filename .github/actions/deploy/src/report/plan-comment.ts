@@ -135,7 +135,7 @@ function machinesSection(all: readonly HostRow[]): PageSection {
   const rest = all.length - touched.length;
   if (touched.length === 0) return NO_SECTION;
   const come = touched.some(host => host.change === 'new');
-  // The steps above already show everything about machines that only change.
+  // Collapse the table if machines are only changed, because the list of steps already shows those changes.
   const closed = touched.every(host => host.change === 'changed');
   const alike = groupBy(touched, host => JSON.stringify({ ...host, address: '' }));
   const unchanged = rest > 0 ? [`${plural(rest, 'machine')} unchanged.`, ''] : [];
@@ -226,7 +226,7 @@ const comparedCommits = ({ commit, base }: CommentContext): string =>
 const footer = ({ digest }: Review): string =>
   `<sub>Assumes that the machines match the base; the deploy makes a new plan from their real state. Plan digest ${escapeMarkdown(digest.slice(0, 16))}.</sub>`;
 
-/** A larger drawing is unreadable. */
+/** A cluster with more machines than this is not drawn, because the drawing would be unreadable. */
 const MAX_DRAWN_MACHINES = 50;
 
 /** Quotes, brackets and `%%` have a meaning in Mermaid, so no label may contain them. */

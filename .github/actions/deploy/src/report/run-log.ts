@@ -86,7 +86,7 @@ function clientLines({ waves }: RunReport): string[] {
   return noticed.length === 0 ? [] : ['Clients notice this:', ...noticed];
 }
 
-/** The verification compares the cluster with these rows after the deploy. */
+/** Lists how the deploy should change SHOW FRONTENDS and SHOW BACKENDS. The verification later checks these changes. */
 function rowLines({ rows }: RunReport): string[] {
   if (rows === null) return [];
   const changes = rows.changes.map(({ row, before, after }) => `${row}: ${before ?? 'no row'} → ${after ?? 'no row'}`);

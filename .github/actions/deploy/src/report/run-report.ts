@@ -105,13 +105,13 @@ export interface RunReport {
   readonly beside?: string;
   /** A backup or a restore has done its steps, but a person still has to finish something. */
   readonly undone?: true;
-  /** The release that an upgrade or a downgrade leaves; absent if none does. */
+  /** The StarRocks release before an upgrade or a downgrade; absent if the release does not change. */
   readonly from_version?: string;
   /** The machines with their nodes, and what stops if one fails; absent unless the run only observes. */
   readonly machines?: readonly MachineState[];
   /** The waves of the plan, whether or not they ran; [] if nothing was planned. */
   readonly waves: readonly WaveReport[];
-  /** The changes of the cluster's rows in this plan; null if there is nothing to do. */
+  /** How this plan changes SHOW FRONTENDS and SHOW BACKENDS; null if there is nothing to do. */
   readonly rows: ExpectedRowChanges | null;
   /** The expected time of each step; [] once a step has run. */
   readonly timeline: readonly TimelineBar[];
@@ -143,7 +143,7 @@ export interface RunReport {
   readonly proxies?: readonly Readonly<Record<string, string>>[];
   /** The result of `logs`; [] in all other modes. */
   readonly logs: readonly FetchedLog[];
-  /** Absent if the run stopped and started no node of a cluster that had a leader. */
+  /** What clients noticed during the run; absent unless it stopped or started a node of a cluster that had a leader. */
   readonly interruption?: ClientInterruption;
   /** Number of connections, commands, statements and so on, by name. */
   readonly counters: Readonly<Record<string, number>>;

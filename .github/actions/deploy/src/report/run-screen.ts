@@ -86,11 +86,14 @@ const effectNotes = (waves: readonly WaveReport[]): Note[] => {
   return [...failures.filter(text => !failures.some(isPart(text))), ...clientEffectSentences(waves)].map(warningNote);
 };
 
-/** The first cause of each node is the most likely one. */
+/** Keeps only the first diagnosis of each node, which is its most likely cause. */
 const mostLikelyCauses = (all: RunReport['diagnoses']): RunReport['diagnoses'] =>
   all.filter(({ node }, at) => all.findIndex(other => other.node === node) === at);
 
-/** The screen names only the machine, and no code. For a whole machine, the message itself says what was seen. */
+/**
+ * Turns a diagnosis into a short note that names only the machine, and no code. If the diagnosis is about the whole
+ * machine, the message says what was seen, and the note has no detail lines.
+ */
 function briefCause(diagnosis: Diagnosis): Note {
   const [host = diagnosis.node, service] = diagnosis.node.split('/');
   const note = { ...diagnosisNote(diagnosis), places: [host], code: null };
@@ -118,13 +121,13 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   return [
     ...(report.uncommitted === true && plan.length > 0 ? [warningNote(UNCOMMITTED)] : []),
     ...causes.map(withoutRepeatedPlace),
-    // Only a problem has the log of a failed step.
+    // Skip problems of diagnosed machines, except those with detail lines: only they show the log of a failed step.
     ...mergedProblemNotes(report.problems.filter(({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0)),
     ...deviations.filter(({ severity }) => severity === 'error'),
     ...(machines !== undefined && headline !== undefined ? [warningNote(`A deploy ${headline}.`)] : []),
     ...postponedNotes(waiting.filter(({ host }) => !isDiagnosed(host))),
     ...report.dangers.map(warningNote),
-    // The question before a stop of the whole cluster names its effects.
+    // Leave out the effects of stopping the whole cluster, because the confirmation question names them.
     ...(stopsWholeCluster(report) ? [] : effectNotes(plan)),
     ...deviations.filter(({ severity }) => severity === 'warning'),
     ...(report.interruption === undefined ? [] : [noticeNote(interruptionText(report.interruption))]),
@@ -165,7 +168,7 @@ function phaseLines(waves: readonly WaveReport[]): string[] {
   return all.length > MAX_PHASES ? [...lines, `  … and ${all.length - MAX_PHASES} more`] : lines;
 }
 
-/** Uploads and pulls are not included: nobody can predict their time. */
+/** Returns a sentence with the expected duration. It excludes uploads and image pulls, whose time is unpredictable. */
 function durationSentence(waves: readonly WaveReport[]): string {
   const all = planPhases(waves);
   if (all.length === 0) return '';

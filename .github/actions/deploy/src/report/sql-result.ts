@@ -105,7 +105,10 @@ function fitWidths(natural: readonly number[], room: number): number[] {
   return widths;
 }
 
-/** SHOW FRONTENDS and the like are wider than any terminal, and their last columns matter most. */
+/**
+ * Recognises the results of SHOW FRONTENDS and the like by a column name. They get their own layout, because they are
+ * wider than any terminal and their last columns matter most.
+ */
 const NODE_TABLE_BY_COLUMN = {
   EditLogPort: 'frontends',
   BackendId: 'backends',

@@ -19,7 +19,7 @@ const HOST_OUTCOME_TEXTS: Record<HostOutcome, string> = {
 
 export const hostOutcomeText = (outcome: HostOutcome): string => HOST_OUTCOME_TEXTS[outcome];
 
-/** Whether a deploy would do its steps and then fail. In any other plan that is refused, no host is to be changed. */
+/** Whether a deploy of this refused plan would still change some hosts before it fails. */
 export const wouldDeployPartly = ({ outcome, hosts }: Pick<RunReport, 'outcome' | 'hosts'>): boolean =>
   outcome === 'refused' && hosts.some(host => host.outcome === 'planned');
 
@@ -33,7 +33,10 @@ const lacksOnlyUnreachedHosts = ({ steps, problems }: RunReport): boolean =>
   problems.length > 0 &&
   problems.every(problem => problem.host !== null && isUnreachedHostProblem(problem));
 
-/** Whether the job of a workflow fails. No deploy begins after a failed plan, so one that can do most things passes. */
+/**
+ * Whether the workflow job should fail. A plan that can be deployed in part passes, because a failed plan job would
+ * block the deploy altogether.
+ */
 export const failsWorkflowJob = (report: RunReport): boolean =>
   report.undone === true ||
   (isFailedOutcome(report.outcome) && !(VERBS[report.mode].isPreview && wouldDeployPartly(report)));
@@ -148,7 +151,7 @@ const isDown = (machine: MachineState): boolean =>
 
 /** After an observation: says how much a deploy would do. */
 function notDeployed(report: RunReport): string {
-  // An approval leaves out steps that only support others, and these may be all that is left.
+  // Count the approval's steps, or all steps if it has none: it omits supporting steps, which may be all that is left.
   const count = report.approval?.steps.length || report.steps.length;
   if (count === 0) return postponedText(report).trimStart();
   return `${plural(count, 'change is', 'changes are')} not deployed: npm run plan`;
@@ -170,7 +173,9 @@ function othersDiffer({ elsewhere = [] }: RunReport): string {
 
 const MAX_NAMED_HOSTS = 5;
 
-/** These modes do one task and do not check the rest of the cluster. Returns null for all other modes. */
+/**
+ * Returns the verdict of a mode that does one task and does not check the rest of the cluster; null for other modes.
+ */
 function handVerdict({
   cluster,
   mode,

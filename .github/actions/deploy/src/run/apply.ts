@@ -85,7 +85,10 @@ export async function rebalanceAfterFailure(
   return { world, records, problems };
 }
 
-/** Only the user can fix this, because the run knows no other password. */
+/**
+ * Returns a warning if this run created the deploy user, who then shares root's password. The run knows no other
+ * password, so a person has to change it.
+ */
 const samePasswordNotes = ({ user }: ClusterJson, records: readonly StepRecord[]): string[] =>
   records.some(({ step, outcome }) => step.action === 'user' && outcome === 'done')
     ? [`${user} and root have the same password. Give ${user} one of its own: \`npm run password\`.`]

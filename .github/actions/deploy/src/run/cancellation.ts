@@ -46,7 +46,7 @@ export class GracePeriod {
   }
 }
 
-/** Milliseconds after the cancellation. Each limit leaves time for the parts that follow. */
+/** How many milliseconds after a cancellation each part of a run must end. Each leaves time for the later parts. */
 export const GRACE_MS = {
   /** An operation that runs on a machine, or a statement. */
   operation: 3000,
@@ -68,5 +68,5 @@ const cancelled = (when: string): Problem =>
 
 export const cancelledBefore = (what: string): Problem => cancelled(`before ${what}`);
 
-/** The report still lists every step that the run had begun. */
+/** The problem of a run that was cancelled while it waited for an answer. Its report still lists every begun step. */
 export const CANCELLED_WHILE_WAITING = cancelled('while it waited for an answer');

@@ -13,12 +13,12 @@ export interface ClientAccess extends SqlAccount {
 /** Whether the run has stopped this FE or is stopping it. A stopping FE waits until its clients have disconnected. */
 export type IsFeStopped = (fe: string) => boolean;
 
-/** StarRocks recommends at most one load a second from a client, and each INSERT is a load. */
+/** The pause between a simulated client's statements. StarRocks recommends at most one load (or INSERT) a second. */
 export const STATEMENT_INTERVAL_MS = 1000;
 
 /**
- * A statement hangs on a silent BE for up to 44 s, until the leader marks the BE dead. If the client disconnects before
- * that, its FE has been seen to accept no other client for 40 s.
+ * The timeout of a simulated client's statement. It outlasts the 44 s that a statement can hang on a silent BE, because
+ * an FE whose client disconnects earlier has been seen to accept no other client for 40 s.
  */
 export const STATEMENT_LIMIT_MS = 60_000;
 
@@ -92,7 +92,7 @@ export class ClientSession {
       return this.#stream;
     };
     const { sql } = await logInToFe({ connect, user, password, timeoutMs: STATEMENT_LIMIT_MS });
-    // Only the end of this connection leads to another login, which must begin with another FE.
+    // Move on to the next FE now: another login happens only if this connection ends, and should then try another FE.
     this.#choice.leave();
     return sql;
   }

@@ -6,7 +6,7 @@ import type { Operation } from '../planner/world/operation.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 
-/** The machines and nodes to observe again. The cluster's rows are always read. */
+/** The machines and nodes to observe again. SHOW FRONTENDS and SHOW BACKENDS are always read. */
 export interface ObservationScope {
   readonly machines: 'all' | readonly string[];
   /** Hosts whose nodes are asked whether they answer. */

@@ -96,7 +96,7 @@ class Rounds {
     if (decision.kind === 'wave') return this.#wave(decision, v);
     const silent = this.#askedAgain || this.#policy.signal.aborted ? [] : this.#seen.silentMachines(v);
     if (silent.length > 0) {
-      // A busy machine may only have been slow.
+      // Ask the machines that stopped answering once more before ending, because they may only have been slow.
       this.#askedAgain = true;
       await this.#look({ machines: silent, answers: silent });
       return null;
@@ -107,7 +107,8 @@ class Rounds {
 
   async #wait(decision: Wait, v: ClusterView): Promise<ConvergeResult | null> {
     const { onProgress, signal } = this.#policy;
-    // While a BE is away, all its tablets are unhealthy, and the wait is for the BE.
+    // Describe unhealthy tablets only if the wait names no host. While a BE is down, all its tablets are unhealthy
+    // anyway.
     const tablets =
       decision.tablets_left !== undefined && decision.hosts.length === 0 && !signal.aborted
         ? this.#policy.tablets
@@ -161,7 +162,7 @@ class Rounds {
     const problems = await runWave(work);
     this.#askedAgain = false;
     const touched = steps.flatMap(step => (step.host === null ? [] : [step.host]));
-    // A busy machine does not answer before its operation has ended.
+    // If an operation still runs after a cancellation, observe no machine: a busy one would not answer until it ends.
     const busy = this.#records.some(record => record.outcome === 'running');
     await this.#look(busy ? { machines: [], answers: [] } : { machines: touched, answers: 'all' });
     if (problems.length === 0) return null;
@@ -232,7 +233,7 @@ class LastSeenMachines {
   }
 }
 
-/** If the same steps come back this often, something undoes them, or they have no effect although they succeed. */
+/** How often the same steps may repeat. More repeats mean that something undoes them, or that they have no effect. */
 const MAX_REPEATS = 5;
 
 /**
@@ -258,7 +259,9 @@ class RepeatDetector {
     return times > MAX_REPEATS ? withoutEffect(wave.title) : null;
   }
 
-  /** Call when the run starts waiting: the repair switches have taken effect, so their repeats no longer count. */
+  /**
+   * Call when the run starts waiting. Forgets the repeats of steps that toggle tablet repair, which have now worked.
+   */
   waited(): void {
     for (const [key, { wave }] of this.#counts) if (onlyTogglesRepair(wave)) this.#counts.delete(key);
   }

@@ -50,7 +50,7 @@ export async function enrichWorld(
   return { world, notes: [...notes, ...returned.map(returnedHostNote)] };
 }
 
-/** This queries every table, so it runs only if the answer could block a move of data folders. */
+/** Finds the tables with one replica. That queries every table, so it is done only if they could block a data move. */
 async function singleReplicas(
   desired: ClusterJson,
   machines: ClusterMachines,
@@ -64,7 +64,7 @@ async function singleReplicas(
   return thin?.known === true ? { single_replica_tables: thin.value.one_replica } : {};
 }
 
-/** This also queries every table, so it runs only if a BE with tablets may have to stop. */
+/** Finds the tables with few replicas. That queries every table, so it is done only if a BE may have to stop. */
 async function lowReplicas(
   { desired, request }: RunOptions,
   machines: ClusterMachines,

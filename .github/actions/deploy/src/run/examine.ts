@@ -42,7 +42,7 @@ function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
   });
 }
 
-/** A package may need a large download. */
+/** The timeout of one fix on a machine. It is long, because installing a package may need a large download. */
 const CHANGE_MS = 30 * 60_000;
 
 /** Checks and prepares the chosen machines of cluster.yaml, deployed or not, over one connection to each. */

@@ -118,8 +118,8 @@ export class ClusterMachines implements Fleet {
     const peers = this.#peersOf(chosen);
     const machines = [...new Set([...chosen, ...peers.map(({ address }) => address)])];
     const asked = [...this.#hosts.values()].filter(({ address }) => of === 'all' || of.includes(address));
-    // Nodes are queried while their machines are being observed, so the old state of those machines must not decide
-    // which nodes are queried.
+    // Leave out the old state of the machines that are being observed again. Their nodes are queried at the same time,
+    // and outdated facts must not decide which nodes are skipped.
     const settled = Object.fromEntries(Object.entries(before.hosts).filter(([address]) => !machines.includes(address)));
     const again = async (address: string) => {
       const peer = peers.find(host => host.address === address);
@@ -139,7 +139,8 @@ export class ClusterMachines implements Fleet {
       this.live.probeNodes(moved, settled, cluster),
       this.live.probeKeepalived(asked, hosts),
     ]);
-    // The running values are read only once: a query that BEs run may hang while one of them restarts.
+    // Update the known settings with those just applied, instead of reading them again: a query that BEs run may hang
+    // while one of them restarts.
     const given = this.#given.splice(0).reduce(afterSetSettings, before);
     const earlier = withoutEndedProcesses(given, key => hasProcessEndedBetween(before.hosts, hosts, key));
     const world = { ...earlier, hosts, cluster, answers: { ...before.answers, ...answers, ...late, ...moving } };
@@ -219,7 +220,7 @@ export function clusterMachinesAt(hosts: readonly CompiledHost[], options: Machi
 
 /**
  * Returns a world in which no node has been queried yet.
- * @param rows null if no FE was asked for its rows
+ * @param rows the cluster's members as an FE listed them; null if no FE was asked
  */
 export function initialWorld(hosts: World['hosts'], rows: ClusterRows | null): World {
   const cluster = rows === null ? unknown('not asked yet') : known(rows);

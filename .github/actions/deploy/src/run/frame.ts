@@ -3,8 +3,8 @@ import { GRACE_MS, GracePeriod } from './cancellation.ts';
 import type { ClusterMachines } from './fleet.ts';
 
 /**
- * Waits for the main work of a run. Passes its problem to `fails`, or `cutShort` if it has not ended soon after a
- * cancellation. Only bugs in this program are thrown.
+ * Waits for the main work of a run. If the work fails, passes its problem to `fails`. If the work still runs some
+ * seconds after a cancellation, passes `cutShort` to `fails`. Throws only for bugs in this program.
  */
 export async function runWithGracePeriod(
   signal: AbortSignal,

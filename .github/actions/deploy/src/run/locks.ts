@@ -94,7 +94,7 @@ function hostsToLock(
       hint: 'Start more FE hosts, or check why they do not answer.',
     });
   }
-  // Any two majorities share a machine, so it does no harm that another run may choose others.
+  // Prefer FE hosts that can write the lock file. Another run may pick others, but any two majorities share a machine.
   const lockable = reached.filter(host => takesLock(host, world));
   const enough = lockable.length >= needed ? lockable : reached;
   const arbiters = world.cluster.known ? enough.slice(0, needed) : reached;
@@ -107,7 +107,7 @@ function hostsToLock(
   return { arbiters, rest };
 }
 
-/** The lock is a file, which cannot be written on a disk that is full or read-only. */
+/** Whether the machine can take the lock. The lock is a file, so a full or read-only disk prevents that. */
 function takesLock({ address, deploy_dir }: CompiledHost, { hosts }: World): boolean {
   const machine = hosts[address];
   const disk = machine?.known === true ? machine.value.disks.find(({ path }) => path === deploy_dir) : undefined;

@@ -109,7 +109,7 @@ function waves({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
 
 function contract(desired: ClusterJson, { plan, before }: RunState): ExpectedRowChanges | null {
   if (plan === null || before === null || plan.waves.length === 0) return null;
-  // A cluster without a leader has rows too, but they could not be read.
+  // Predict changes only if the members are known or the cluster is new. Without a leader, they could not be read.
   const isKnown = before.cluster.known || readOnlyView(desired, before).frontends.every(neverRan);
   return isKnown ? expectedRowChanges(before, plan.end) : null;
 }
@@ -142,7 +142,7 @@ const iso = (time: number | null): string | null => (time === null ? null : new 
 function stepReports({ plan, records, problems }: RunState): StepReport[] {
   const begun = new Set(records.map(({ title }) => title));
   const ran = records.length > 0;
-  // A run that ended well did not need the steps that it left out, except those for a later run.
+  // List the planned steps that never began. After a successful run they were not needed, so list only postponed ones.
   const open = (plan?.waves ?? []).filter(wave => !ran || problems.length > 0 || wave.later === true);
   const rest = open.flatMap(wave => wave.steps).filter(step => !begun.has(stepTitle(step)));
   return [
@@ -171,7 +171,10 @@ function dangers({ mode, desired: { cluster } }: ReportOptions, { plan, before, 
   return [...rollout, ...fewReplicas(steps, before, cluster), ...notes];
 }
 
-/** Gives only totals: to name the tables, a run would have to ask StarRocks about each of them. */
+/**
+ * Returns a warning if the plan stops a BE while tablets have fewer replicas than the default. It gives only totals,
+ * because naming the tables would take a query for each table.
+ */
 function fewReplicas(steps: readonly Step[], world: World | null, desired: ClusterJson): string[] {
   const rows = world?.cluster.known === true ? world.cluster.value : null;
   const wanted = desired.default_replication_num;

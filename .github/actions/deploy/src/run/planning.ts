@@ -15,7 +15,7 @@ import type { RunOptions, RunState } from './run-state.ts';
 import { withoutFollowUpProblems } from './unreached-problems.ts';
 
 /**
- * Makes the plan for this world.
+ * Checks that this run may replace the last deploy on the machines, and then plans from their observed state.
  * @throws DeployError if a machine has a deployment that this run must not replace
  */
 export async function checkMarkersAndPlan(options: RunOptions, world: World): Promise<Plan> {

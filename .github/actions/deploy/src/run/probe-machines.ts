@@ -29,11 +29,11 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   if (world === null) return;
   const answers = await probeMachines(options, machines, diagnosisQuestions(cluster, world));
   const found = diagnoseCluster(cluster, world, answers, restartReasons(state));
-  // Other runs list what is not deployed elsewhere in their report.
+  // Only `diagnose` keeps D_NOT_DEPLOYED. The reports of other modes have their own list of undeployed changes.
   state.diagnoses = options.mode === 'diagnose' ? found : found.filter(({ code }) => code !== 'D_NOT_DEPLOYED');
   state.findings = withDiagnosedCauses(state.findings, state.diagnoses);
   if (options.mode !== 'diagnose') return;
-  // The diagnoses name the machines that were not reached.
+  // Clear the problems, because the diagnoses already name the machines that were not reached.
   state.problems = [];
   state.ended = state.diagnoses.length > 0 ? 'differs' : 'converged';
 }

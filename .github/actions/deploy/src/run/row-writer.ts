@@ -148,7 +148,7 @@ export class RowWriter {
   }
 }
 
-/** Removes the rows that a killed run has left, if there are any. If this fails, the next run tries it again. */
+/** Removes the test rows that a killed run has left, if there are any. If this fails, the next run tries again. */
 export async function dropLeftoverTestRows(access: ClientAccess): Promise<void> {
   const session = new ClientSession(access, () => false);
   await session

@@ -59,7 +59,7 @@ export interface RunState {
   thin_tables?: Known<LowReplicaTables>;
   diagnoses: readonly Diagnosis[];
   logs: readonly FetchedLog[];
-  /** Absent if this run stopped and started no node. */
+  /** What clients noticed during the run; absent unless it stopped or started a node. */
   interruption?: ClientInterruption;
   /** Sentences for the reader of the report. */
   notes: readonly string[];

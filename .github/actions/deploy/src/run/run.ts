@@ -155,7 +155,7 @@ const isLocked = (world: World): boolean =>
 
 function verified({ desired, mode }: RunOptions, { before, world, records, waiting, problems, plan }: RunState) {
   if (before === null || world === null) return [];
-  // Nodes that no step of this run named must be unchanged.
+  // Collect the nodes that this run's steps touched. The verification expects all other nodes to be unchanged.
   const named = records.flatMap(({ step: { host, service } }) =>
     host === null || service === null ? [] : [nodeKey(host, service)],
   );
@@ -164,6 +164,7 @@ function verified({ desired, mode }: RunOptions, { before, world, records, waiti
     ...waiting,
     ...steps,
   ]);
-  // If the leader cannot be asked, the problems say so already.
+  // If the run has problems, drop findings of the kind `unknown`: if the leader cannot be asked, the problems say so
+  // already.
   return problems.length === 0 ? found : found.filter(({ kind }) => kind !== 'unknown');
 }

@@ -11,7 +11,7 @@ import { dropLeftoverTestRows, RowWriter } from './row-writer.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
 export interface SimulatedClients {
-  /** Absent while no node is changed, and while no FE leads. */
+  /** The probes that measure what clients notice. Absent if no node is changed, or if no FE leads. */
   probes?: Pick<ClientProbes, 'end'>;
   /** Absent unless writes are to be checked. */
   rows?: Pick<RowWriter, 'finish' | 'failure'>;

@@ -155,7 +155,7 @@ export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOp
   if (!v.backends.some(node => stops.has(node.key) && !isComputeNode(node))) return v.world;
   let { world } = v;
   let left = repairable(v);
-  // Loads make tablets unhealthy for a moment, so the number goes up and down.
+  // Measure progress against the lowest count so far, because loads make tablets unhealthy for a moment.
   let fewest = left;
   for (let since = performance.now(); left > 0 && performance.now() - since < patienceMs && !signal.aborted; ) {
     const lag = (await tablets?.describe(v)) ?? '';
@@ -175,7 +175,7 @@ export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOp
 
 /** Number of unhealthy tablets that StarRocks can repair now. */
 function repairable({ desired, memory, rows, frontends }: ClusterView): number {
-  // Repair is off during a release change, and the number from before the change is saved on the FE machines.
+  // Detect a release change, during which repair is off: the FE machines then store the earlier unhealthy count.
   const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy !== undefined);
   const isShort =
     countTabletTargets(rows?.backends ?? []) < desired.default_replication_num || (memory.dead_before?.size ?? 0) > 0;

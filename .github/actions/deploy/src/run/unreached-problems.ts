@@ -15,7 +15,7 @@ export function unreachedProblems(
   return strange.length < 2 ? all : [notTrusted(strange), ...all.filter(one => !strange.includes(one))];
 }
 
-/** In a new checkout all host keys are unknown, and one command adds them all. */
+/** Merges the problems of unknown host keys into one. In a new checkout all are unknown, and one command adds them. */
 const notTrusted = (strange: readonly Problem[]): Problem => ({
   code: 'E_HOST_KEY_UNKNOWN',
   host: null,

@@ -47,7 +47,10 @@ export class WaitTimer {
     this.#reason = '';
   }
 
-  /** Machines are observed less often than the cluster's rows, because each costs a command. */
+  /**
+   * Returns the machines that are due for another observation. Each costs an SSH command, so they are polled less often
+   * than StarRocks.
+   */
   machinesDue(world: World, { hosts }: Extract<PlannerDecision, { kind: 'wait' }>): 'all' | readonly string[] {
     const now = performance.now();
     if (now - this.#machinesSeen < MACHINE_POLL_MS) return [];
@@ -59,8 +62,8 @@ export class WaitTimer {
 /** Restarts of a container after which its node may count as crashing. */
 const MIN_RESTARTS = 3;
 /**
- * The node must also have crashed for this share of the wait's timeout. Docker retries after 0.1 s, 0.2 s, 0.4 s and so
- * on, so three restarts may take less than a second, while an old process still holds the port.
+ * A node counts as crashing only after it has kept exiting for this share of the wait's timeout. Docker retries after
+ * 0.1 s, 0.2 s, 0.4 s and so on, so three restarts may pass in a second while an old process holds the port.
  */
 const MIN_SHARE_OF_TIMEOUT = 0.1;
 
@@ -131,7 +134,7 @@ const DIAGNOSE_HINT = 'Find the cause with `npm run repair -- diagnose` and `log
 /** Number of nodes whose log is shown. */
 const MAX_NODES_SHOWN = 3;
 
-/** Adds the rows, containers, log lines and likely causes of these nodes to a problem. */
+/** Adds details about these nodes to a problem: their state in StarRocks, containers, log lines and likely causes. */
 export async function withNodeDiagnosis(
   fleet: Pick<Fleet, 'logs'>,
   problem: Problem,

@@ -14,9 +14,9 @@ interface Wave {
   /** Built from the world that was read right before the wave. */
   readonly v: ClusterView;
   readonly fleet: Fleet;
-  /** The steps add their effects to this. */
+  /** The run's memory, in which each step notes what it has changed. */
   readonly memory: MutableRunMemory;
-  /** The steps add their outcomes to this. */
+  /** The list to which each step appends its outcome. */
   readonly records: StepRecord[];
   readonly policy: RunPolicy;
 }

@@ -14,7 +14,7 @@ function base64Forms(secret: string): string[] {
       .replace(/=+$/, '');
     const whole = Math.floor(((offset + bytes.length) * 8) / 6);
     const inner = text.slice(Math.ceil((offset * 8) / 6), whole);
-    // Shorter forms would also match harmless text.
+    // Skip encodings of fewer than 8 characters, because they would also match harmless text.
     return inner.length >= 8 ? [inner, inner.replaceAll('+', '-').replaceAll('/', '_')] : [];
   });
 }

@@ -20,6 +20,6 @@ export function shortenText(text: string, limit: number): string {
 /** Escapes a line of a program's output as `visibleText` does, but keeps tabs and drops a final carriage return. */
 export const visibleLine = (line: string): string => line.replace(/\r$/, '').split('\t').map(visibleText).join('\t');
 
-/** Escapes the same characters in JSON, without changing its meaning. */
+/** Escapes control and invisible characters in JSON text, without changing the values that it encodes. */
 export const visibleJson = (json: string): string =>
   json.replace(INVISIBLE_CHARACTER, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);

@@ -45,7 +45,9 @@ export const DEPLOY_COMMAND = verbCommand('deploy', {
     runInTerminal('deploy', options, { plan: prepareAndPlan, afterSuccess: sayWhereToConnect }),
 });
 
-/** Returns the plan, after offering what a deploy still needs: a compile, host keys, prepared machines, a commit. */
+/**
+ * Makes the plan. Along the way, offers to compile, to trust host keys, to prepare machines and to commit, if needed.
+ */
 async function prepareAndPlan(options: TerminalOptions): Promise<RunReport> {
   await prepareCheckout(options);
   const plan = () => runWithProgress('deploy', { ...options, dryRun: true });

@@ -195,7 +195,9 @@ async function withoutAlias(url: string): Promise<string | null> {
   return real === 'github.com' || !host.includes('.') ? real : host;
 }
 
-/** False if generated/ cannot be read, which another check reports. */
+/**
+ * Whether the cluster declares a StarRocks password. False if generated/ is unreadable, which another check reports.
+ */
 const hasPassword = (options: TerminalOptions): Promise<boolean> =>
   readDesiredState(options.generated).then(
     ({ cluster }) => cluster.password_env !== null,

@@ -191,7 +191,10 @@ function refuseWhatIsThere(top: string, file: string): void {
     });
 }
 
-/** A repository that was made from the template has the schema beside the compiler. */
+/**
+ * Adjusts the path of the JSON schema in a cluster file for `clusters/NAME/`. A repository that was made from the
+ * template keeps its schema in compiler/.
+ */
 function schemaFrom(top: string, text: string): string {
   const schema = [SCHEMA_PATH, 'compiler/cluster.schema.json'].find(path => existsSync(join(top, path))) ?? SCHEMA_PATH;
   return text.replaceAll(`./${SCHEMA_PATH}`, `../../${schema}`);

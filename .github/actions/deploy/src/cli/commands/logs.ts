@@ -65,7 +65,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
   if (sources.length === 0) throw noSource(all);
   const reach = await openUserPool(options);
   const ended = new AbortController();
-  // Each log listens, and Node warns of a leak above ten.
+  // Lift the listener limit: every followed log listens to this signal, and Node warns of a leak above ten.
   setMaxListeners(0, ended.signal);
   const stop = () => ended.abort();
   process.once('SIGINT', stop).once('SIGTERM', stop);

@@ -105,7 +105,10 @@ async function withoutLeader(
     : new DeployError({ ...error.problem, ...explainNodesWithoutFe(host, seen.value.nodes) });
 }
 
-/** Names the nodes, another FE to ask, and how to stop them if they are no members any more. */
+/**
+ * Returns the message and the hint for a machine on which nodes run but no FE answers. They name the nodes, suggest
+ * another FE to ask, and say how to stop nodes that have left the cluster.
+ */
 export function explainNodesWithoutFe(
   host: string,
   nodes: readonly (Pick<RunningNode, 'kind' | 'env'> & { readonly container: { readonly name: string } | null })[],
@@ -125,7 +128,10 @@ export function explainNodesWithoutFe(
 const defaultKnownHosts = (_addresses: readonly string[], { knownHosts }: LookOptions): Promise<KnownHosts> =>
   readProjectAndUserKnownHosts(knownHosts);
 
-/** Without a key, or with an unreadable known_hosts file, every machine stays unknown for that reason. */
+/**
+ * Inspects the machines over SSH. If the SSH key is missing or known_hosts is unreadable, reports every machine as
+ * unknown, with that reason.
+ */
 async function overSsh(
   addresses: readonly string[],
   options: LookOptions,

@@ -139,8 +139,8 @@ async function deletedOf(paths: readonly string[]): Promise<Set<string>> {
 }
 
 /**
- * Reads the commit that **Use this template** makes. GitHub is its committer, so it holds the template and nothing
- * else, also a state of it that was no release.
+ * Finds the initial commit that GitHub's **Use this template** button made; null if there is none. That commit holds
+ * exactly the template's files, even if the template was between two releases then.
  */
 async function copiedByGitHub(): Promise<TemplateCommit | null> {
   const { stdout } = await quiet`git log --max-parents=0 --format=${'%H %ce %s'} HEAD`;
@@ -196,7 +196,7 @@ async function apply({ remove, write, aside }: Migration): Promise<void> {
   await lockPackages();
 }
 
-/** Changes only the path in comments and settings for editors. */
+/** Replaces the old path of the JSON schema in a file. That path appears only in comments and in editor settings. */
 function moveSchema(path: string): void {
   const text = readBytesIfExists(path)?.toString('latin1') ?? '';
   const moved = text.replaceAll('compiler/cluster.schema.json', SCHEMA_PATH);

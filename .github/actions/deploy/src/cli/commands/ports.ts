@@ -88,7 +88,7 @@ interface NewMachinePorts {
   readonly taken: ReadonlySet<number>;
 }
 
-/** A machine that has been deployed: its ports stay, so another program has to give way. */
+/** The port conflicts of a deployed machine. Its nodes keep their ports, so the other program has to move. */
 interface DeployedMachinePorts {
   readonly problems: readonly Problem[];
 }

@@ -29,7 +29,7 @@ export const REBOOT_COMMAND = verbCommand('reboot', {
 
 export const UNLOCK_COMMAND = verbCommand('unlock', {
   group: 'byHand',
-  // Without a reason, it only looks.
+  // Without `--reason`, the command only shows the locks and frees none.
   run: (options: TerminalOptions) => (options.reason?.trim() ? runInTerminal('unlock', options) : showLocks(options)),
 });
 

@@ -67,7 +67,8 @@ async function restoreWhat(what: string | undefined, options: RestoreOptions): P
 
 async function restoreData(what: string, options: RestoreOptions): Promise<number> {
   const report = await confirmAndRun('restore', { ...options, what });
-  // `--yes` agrees to a restore, which replaces nothing. A swap needs a yes that names the table.
+  // Offer to swap the restored copy with the existing table only interactively. `--yes` covers just the restore, which
+  // replaces nothing; a swap needs its own confirmation that names the table.
   const isAsked = canAsk() && options.yes !== true && options.json !== true;
   if (report.beside === undefined || !isAsked) return exitCodeOfReport(report);
   // The restore has succeeded, also if the person wants no swap.

@@ -158,7 +158,7 @@ export function parseSqlScript(script: Uint8Array | string): readonly TypedState
   throw refused(`The ${sign} in line ${line} is never closed.`, 'Close it, or look for one too many above it.');
 }
 
-/** Node has decoded the command line already, so only the trace of a wrong byte is left. */
+/** Rejects a command line that is not UTF-8. Node has already decoded it, so look for the replacement character. */
 function checkedWords(words: string): string {
   if (!words.includes(LOST)) return words;
   throw refused(
@@ -337,7 +337,7 @@ class StatementHistory {
   #list: string[] = [];
 
   constructor(reader: Interface) {
-    // The list belongs to the reader, which lets its listeners change it.
+    // Keep a reference to readline's history array, which listeners of this event may edit in place.
     reader.on('history', list => {
       this.#list = list;
       this.#lines.unshift(list[0] ?? '');
@@ -347,7 +347,8 @@ class StatementHistory {
 
   /** Joins the lines that were typed since the last call into one entry. */
   join(): void {
-    // In one line, a comment would reach to the end of the statement, and a body would lose its lines.
+    // Keep the lines apart if they hold a comment or a `$$` body. Joined into one line, the comment would swallow the
+    // rest of the statement, and the body would lose its line breaks.
     const isOne = !this.#lines.some(line => /--|#|\$\$/.test(line));
     const fresh = isOne ? [this.#lines.toReversed().join(' ')] : this.#lines;
     this.#statements = [...fresh.filter(text => text !== '' && text !== this.#statements[0]), ...this.#statements];

@@ -12,7 +12,8 @@ import type { DesiredState } from '../../remote/repository/desired-state.ts';
 import { containerDifferences, spillFolderDifference } from './container-differences.ts';
 
 /**
- * This tool decides where logs go and how they roll. A difference there must not keep anybody from adopting a cluster.
+ * Matches the keys that the comparison ignores. This tool decides where logs go and how they roll, so a difference
+ * there must not prevent the adoption of a cluster.
  */
 const IGNORED_KEY =
   /^(sys_log_|audit_log_|internal_log_|big_query_log_|dump_log_|profile_log_|log_roll_|LOG_DIR|DATE|JAVA_OPTS|JAVA_HOME)/;
@@ -20,7 +21,7 @@ const IGNORED_KEY =
 /** How long an FE keeps its logs: if the user has set this, the new container must not delete them sooner. */
 const LOG_RETENTION_KEY = /_log_(delete_age|roll_num|roll_interval)$|^(profile_)?log_roll_size_mb$/;
 
-/** A container path, which says little without the mounts. */
+/** The key of the spill folder. Its value is a path in the container, which says little without the mounts. */
 const SPILL_KEY = 'spill_local_storage_dir';
 
 /** Options such as the garbage collector and the JVM's log. Replacing them with ours does no harm. */
@@ -120,7 +121,7 @@ const javaOptions = (conf: ReadonlyMap<string, string>): string[] =>
     .split(/[\s"']+/)
     .filter(option => /^--?[a-z]/i.test(option));
 
-/** The next restart would use our heap size, which may not fit beside what else runs there. */
+/** Reports a different heap size: the next restart would use the compiled size, which may not fit on the machine. */
 const heapDifference = (wanted: number, found: number): string[] =>
   wanted === found ? [] : [`fe.conf: the heap (-Xmx) is ${found} MiB instead of ${wanted} MiB`];
 
@@ -141,7 +142,7 @@ const BE_DEFAULTS: Readonly<Record<string, string>> = {
 
 const RESTART_SETTINGS = new Map<string, string>(Object.entries(RESTART_TUNING));
 
-/** Paths in a container say nothing without its mounts: the folders themselves are compared. */
+/** Keys whose values are paths in the container. The folders on the machine are compared instead of these paths. */
 const FOLDER_KEYS = new Set(['meta_dir', 'storage_root_path']);
 
 /**

@@ -4,7 +4,7 @@ import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import type { HandMadeContainer } from '../../planner/world/world.ts';
 
-/** Keys of `ulimits` without a default of this program. */
+/** Labels for the keys of `ulimits` that this tool has no default for. */
 const LIMITS = { core: 'limit on core files', memlock: 'limit on locked memory', stack: 'limit on stacks' };
 
 /** The part of a service in the compiled docker-compose.yml that its user has written into cluster.yaml. */
@@ -135,7 +135,7 @@ function environmentDifferences(
     }),
   );
   const names = [...new Set([...Object.keys(env), ...wanted.keys()])].filter(
-    // The new container gets those of the image too.
+    // Skip the variables that come from the image: the new container gets them too.
     name =>
       !isReservedEnvName(name) &&
       !secrets.includes(name) &&

@@ -60,8 +60,8 @@ export function runBackup(options: RunOptions, means?: BucketRunOverrides): Prom
 /** A resumed backup counts as today's backup only if it was begun at most this long ago. */
 const FRESH_MS = 12 * 3_600_000;
 /**
- * A run that has completed a resumed backup waits for a second one until it has run this long. GitHub ends the
- * workflow's job after 350 minutes.
+ * After completing a resumed backup, a run waits for its second, new backup only until the run is this old. GitHub ends
+ * the workflow's job after 350 minutes.
  */
 const MAX_RUN_MS = 5 * 3_600_000;
 
@@ -100,7 +100,7 @@ async function resumeBackup(
 
 /**
  * Announces the steps of the backup.
- * @returns whether the backup must be proved by a trial restore
+ * @returns whether the backup needs a test restore
  */
 async function planBackup(run: BucketRun, { databases, chosen }: BackupScope): Promise<boolean> {
   const before = goodBackups(await run.backups()).filter(one => coversDatabases(one.chosen, chosen));
@@ -236,7 +236,7 @@ async function isOutdated(
  * one backup from each run.
  */
 async function backUpAgain(run: BucketRun, repository: string): Promise<void> {
-  // Hours may have passed, and `observe` ends the connection of this session.
+  // Hours may have passed, so read the cluster's state again. `observe` would end the SQL connection; close it first.
   run.connected.sql.close();
   await run.observe();
   const task = await readBackupScope(run);
@@ -249,7 +249,7 @@ async function backUpAgain(run: BucketRun, repository: string): Promise<void> {
 const METADATA_STEP = { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' };
 const PROOF_STEP = { title: 'prove the backup', reason: 'the last proof will be too old' };
 
-/** Whether this backup must be proved, because the last proof will be too old by the time of the next backup. */
+/** Whether this backup needs a test restore, because the last test restore will be too old by the next backup. */
 function needsProof({ desired }: RunOptions, before: readonly Backup[], now: Date): boolean {
   const { backup } = desired.cluster;
   const last = before.find(({ proven }) => proven);
@@ -260,7 +260,7 @@ function needsProof({ desired }: RunOptions, before: readonly Backup[], now: Dat
   );
 }
 
-/** A proof that cannot be run does not fail the backup; the next backup tries again. */
+/** Test-restores the new backup. If the test cannot run, the backup still succeeds, and the next backup tries again. */
 async function proveNewBackup(run: BucketRun, manifest: Backup): Promise<string> {
   try {
     return await proveBackup(run, manifest, manifest.repository);
@@ -327,7 +327,7 @@ async function findInterruptedBackup(run: BucketRun, task: BackupScope): Promise
       one.cluster_id === run.clusterId &&
       coversDatabases(one.chosen, task.chosen) &&
       coversDatabases(task.chosen, one.chosen);
-    // A record without a snapshot may belong to a run that is just starting.
+    // Leave a progress record without a snapshot alone: it may belong to a run that is just starting.
     const isCandidate = isSame && Object.keys(one.snapshots).length > 0;
     const isOver =
       isTooOldToResume(one, run.started) || (await bucket.find(`${one.name}/${BACKUP_OBJECTS.manifest}`)) !== null;

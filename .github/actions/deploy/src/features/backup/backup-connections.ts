@@ -8,7 +8,7 @@ import { openBackupBucket } from './backup-status.ts';
 import type { BackupBucket } from './starrocks/backup-bucket.ts';
 import { ClusterSql } from './starrocks/cluster-sql.ts';
 
-/** An election takes up to 50 s, and an FE that restarts about as long. */
+/** How long SQL statements are retried. A leader election takes up to 50 s, and an FE's restart about as long. */
 const GAP = { limitMs: 120_000, pauseMs: 1000 };
 
 /** The machines, the SQL session and the bucket of a backup or restore. It reconnects, because the work takes hours. */
@@ -17,7 +17,7 @@ export class BackupConnections {
   readonly machines: ClusterMachines;
   readonly bucket: BackupBucket;
   readonly sql: ClusterSql;
-  /** The machines as they were seen last. */
+  /** The state of each machine when this run last read it. */
   hosts: World['hosts'] = {};
 
   /** @throws DeployError if cluster.yaml names no place for backups */
@@ -41,7 +41,7 @@ export class BackupConnections {
         return rows.known ? rows.value.leader : null;
       },
       reconnect: async () => {
-        // Reconnecting would release the locks, which end with their connections.
+        // Do not reconnect while machines are locked: each lock ends with its SSH connection.
         if (this.machines.locked.size > 0) return false;
         await this.connect();
         return true;
@@ -56,7 +56,9 @@ export class BackupConnections {
   }
 }
 
-/** About two minutes in all: less than the work that a failed request would waste. */
+/**
+ * Pauses between retries of a bucket request. They total two minutes: less than the work that a failure would waste.
+ */
 const RETRY_PAUSES_MS = [100, 300, 900, 3000, 9000, 20_000, 30_000, 30_000, 30_000];
 
 /**

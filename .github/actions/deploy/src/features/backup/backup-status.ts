@@ -42,7 +42,7 @@ export async function checkBackupStatus(
     const { good, flawed } = backupHealth(await owned(found, machines), backup.databases);
     const all = good.map(one => ({ begun: backupStartTime(one), proven: one.proven }));
     const now = new Date();
-    // StarRocks restores a cluster snapshot only as a whole, so it cannot be proved by a trial restore.
+    // Do not ask for a test restore on object storage: StarRocks restores a cluster snapshot only as a whole.
     const isDue = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
     const findings = [
       ...(flawed === null ? [] : [flawedBackupDeviation(flawed.backup.name, flawed.flaw)]),
@@ -52,7 +52,8 @@ export async function checkBackupStatus(
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     const { message, hint } = error.problem;
-    // A person at a terminal may lack the keys. In an unattended drift check, silence would look like health.
+    // An unreadable bucket is a finding in an unattended drift check, where silence would look like health. Otherwise
+    // it is only advice, because a person at a terminal may lack the bucket's keys.
     return VERBS[mode].watchesDrift
       ? { advice: [], findings: [unreadBucketDeviation(backup, message, hint)] }
       : { advice: [`The age of the last backup is not known. ${message}`], findings: [] };

@@ -21,16 +21,19 @@ import { type Backup, repositoryName } from './starrocks/manifest.ts';
 import { type ClusterIdentity, clusterIdentity, markForeignBackups } from './starrocks/own-backups.ts';
 import type { RestoreContext } from './starrocks/restore-database.ts';
 
-/** StarRocks retries failed uploads for a day, and shows the errors only in the job's row. */
+/**
+ * How often a job is polled, and when it counts as stuck. StarRocks itself retries failed uploads for a day, and shows
+ * the errors only in SHOW BACKUP.
+ */
 const PACE: JobPolling = { pollMs: 3000, stillMs: 600_000 };
 
-/** Tests replace these. */
+/** The parts of a backup or restore run that tests can replace. */
 export interface BucketRunOverrides {
   readonly pace?: JobPolling;
   readonly connected?: BackupConnections;
 }
 
-/** The state and the shared steps of a backup, a proof or a restore. */
+/** The state and the shared steps of a run that makes, test-restores or restores a backup. */
 export class BucketRun {
   readonly options: RunOptions;
   readonly connected: BackupConnections;
@@ -39,7 +42,7 @@ export class BucketRun {
   readonly problems: Problem[] = [];
   /** Sentences for the reader of the report. */
   readonly notes: string[] = [];
-  /** Sentences about what the run could not do, and a person must. With one, the run ends as `differs`. */
+  /** Sentences about work that is left for a person. If there are any, the run's outcome is `differs`. */
   readonly undone: string[] = [];
   /** Sentences about things that are not urgent. */
   readonly advice: string[] = [];
@@ -122,8 +125,8 @@ export class BucketRun {
 
   /**
    * Connects to the machines, and finds the leader.
-   * @throws DeployError E_NO_LEADER, or the reason why no machine was reached, or E_BACKUP if the keys would get into a
-   * log
+   * @throws DeployError E_NO_LEADER, or the reason why no machine was reached, or E_BACKUP if StarRocks would log the
+   * bucket's keys
    */
   async observe(): Promise<ClusterRows> {
     this.doing('observing');
@@ -224,7 +227,7 @@ export class BucketRun {
     return Math.min(...this.#holders().map(({ raw }) => parseShownBytes(raw['AvailCapacity'] ?? '') ?? 0));
   }
 
-  /** The interval between the heartbeats of a run that proves a backup. */
+  /** The interval between the heartbeats by which a test restore shows other runs that it is still alive. */
   get beatMs(): number {
     return 4 * this.pace.pollMs;
   }
@@ -245,7 +248,7 @@ export class BucketRun {
     try {
       await lock().catch(async error => {
         if (!(error instanceof DeployError) || /^E_(LOCKED|NO_MAJORITY)$/.test(error.problem.code)) throw error;
-        // A connection may have broken in the hours since the last one.
+        // Reconnect before locking: an SSH connection may have broken during the hours of work.
         await connected.connect();
         await lock();
       });

@@ -78,7 +78,7 @@ export async function checkBackupFiles(run: BucketRun, backup: Backup): Promise<
     return sound;
   }
   const damaged = { why, by: 'check' } as const;
-  // Another run may have deleted it meanwhile.
+  // Report no damage if the manifest is gone: another run has deleted the backup during the check.
   if ((await bucket.manifestOf(name)).manifest === null) return { ...backup, damaged };
   if (why !== before?.why || before.by !== 'check') {
     const hint = `It no longer counts, and older backups stay in its place. ${LIFECYCLE_HINT}`;
@@ -145,12 +145,12 @@ export async function otherBackupHint(run: BucketRun, backup: BackupManifest, wh
 
 /**
  * Records in the bucket that a restore of this backup returned wrong data. The mark is permanent.
- * @param why a clause
+ * @param why the reason, as a clause for messages
  */
 export const markDamaged = (run: BucketRun, name: string, why: string): Promise<void> =>
   writeDamageMark(run, name, { why, by: 'restore' });
 
-/** If the bucket refuses the write, the report gets a note. */
+/** Stores a backup's damage mark in the bucket. If the bucket refuses the write, the report gets a note. */
 async function writeDamageMark(run: BucketRun, name: string, damage: BackupDamage): Promise<void> {
   if (run.isReadOnly || run.options.dryRun) return;
   try {

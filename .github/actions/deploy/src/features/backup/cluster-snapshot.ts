@@ -39,7 +39,7 @@ export async function snapshotCluster(run: BucketRun): Promise<void> {
   run.doing(null);
 }
 
-/** StarRocks keeps only the newest snapshot. */
+/** Deletes the records of older cluster snapshots, because StarRocks keeps only the newest snapshot. */
 async function deleteOlderSnapshotRecords(
   { connected: { bucket } }: BucketRun,
   before: readonly Backup[],
@@ -53,13 +53,13 @@ async function deleteOlderSnapshotRecords(
 const SNAPSHOT_LIMITS_NOTE =
   'A cluster snapshot saves a lost cluster, and no single table. It holds the metadata: the data stays where it is, so protect that bucket too.';
 
-/** Where the snapshots go. The data stays in its own volume. */
+/** The storage volume that receives the cluster snapshots. The tables' data stays in its own volume. */
 const VOLUME = sqlName('backup_volume');
 
 /**
  * Makes StarRocks write snapshots of a cluster whose data is on object storage into the bucket, about every half an
  * hour.
- * @throws SqlFailure without the keys
+ * @throws SqlFailure, with the bucket's keys removed from its message
  */
 async function enableClusterSnapshots(sql: ClusterSql, settings: VolumeSettings, isByPath: boolean): Promise<void> {
   const properties = propertyList({ enabled: 'true', ...repositoryProperties(settings, isByPath) });
@@ -70,7 +70,8 @@ async function enableClusterSnapshots(sql: ClusterSql, settings: VolumeSettings,
     await sql.query(`ALTER STORAGE VOLUME ${VOLUME} SET (${properties})`);
     await sql.query(`ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME ${VOLUME}`);
   } catch (error) {
-    // They are on already (ClusterSnapshotAnalyzer.java). Switching them off first would delete the snapshot.
+    // Automated snapshots are on already (ClusterSnapshotAnalyzer.java), which is fine. Switching them off and on again
+    // would delete the existing snapshot.
     if (error instanceof SqlFailure && /snapshot has been turn(ed)? on/i.test(error.message)) return;
     throw error instanceof SqlFailure ? error.without(Object.values(settings.secrets ?? {})) : error;
   }
@@ -78,7 +79,7 @@ async function enableClusterSnapshots(sql: ClusterSql, settings: VolumeSettings,
 
 export interface ClusterSnapshot {
   readonly made: Date;
-  /** Where StarRocks finds it, for a restore. */
+  /** The location from which StarRocks would restore the snapshot. */
   readonly path: string;
 }
 

@@ -11,7 +11,10 @@ import { BACKUP_INTERRUPTED } from './starrocks/copy-database.ts';
 import { type ArchiveLocation, downloadDecrypted, uploadEncrypted } from './starrocks/encrypted-archive.ts';
 import { BACKUP_OBJECTS, backupStartTime, type SavedMetadata } from './starrocks/manifest.ts';
 
-/** The image holds password hashes and the keys of catalogs, so it is encrypted against other readers of the bucket. */
+/**
+ * Returns where the FE metadata goes in the bucket, and its encryption key. The metadata holds password hashes and the
+ * keys of catalogs, which other readers of the bucket must not see.
+ */
 function archiveLocation({ connected: { bucket, settings } }: BucketRun, backup: string): ArchiveLocation {
   const key = storageKeysOf(settings)?.secretAccessKey;
   if (key === undefined) throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
@@ -30,7 +33,8 @@ const imageOn = (machine: World['hosts'][string] | undefined): number =>
  */
 export async function beginMetadataBackup(run: BucketRun, backup: string): Promise<() => Promise<SavedMetadata>> {
   const { sql, hosts, machines } = run.connected;
-  // Take the highest number: an FE that was down may fetch the others' old image, which would look like the new one.
+  // Remember the highest image number of all FEs; only a higher one counts as new. An FE that was down may fetch the
+  // others' old image, which would look new if that FE were compared with itself.
   const before = Math.max(...frontendsOf(run).map(({ address }) => imageOn(hosts[address])));
   const refusal = await sql.query('ALTER SYSTEM CREATE IMAGE').then(
     () => null,
@@ -61,7 +65,7 @@ async function waitForNewImage(run: BucketRun, before: number): Promise<{ host: 
     }
     if (performance.now() >= end)
       throw metadataNotSavedError(`no FE has written a new image within ${seconds} s`, CHECKPOINT_HINT);
-    // Connections may have broken in the hours of the copy.
+    // Reconnect if no machine answered: SSH connections may have broken during the hours of the copy.
     if (!isHeard) await connected.connect();
     run.doing('waiting for an image of the metadata');
     await sleep(pace.pollMs, undefined, { signal: options.signal }).catch(() => undefined);
@@ -88,7 +92,7 @@ export async function fetchMetadata(run: BucketRun, from: string): Promise<void>
   if (metadata === undefined)
     throw restoreError(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
   const reached = frontendsOf(run).filter(({ address }) => connected.hosts[address]?.known === true);
-  // The image names the FE that it comes from.
+  // Prefer the machine that supplied the metadata image, because the image names that machine's FE.
   const host = reached.find(({ address }) => address === metadata.host) ?? reached[0];
   if (host === undefined)
     throw restoreError('No machine with an FE can be reached.', 'Start one, or check its SSH server.');

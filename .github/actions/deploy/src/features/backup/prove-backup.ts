@@ -16,13 +16,13 @@ import { lostRowProblems, type RestoredTables, restoreDatabase } from './starroc
 import { isCountCurrent, type PartitionCount, type RowCounts } from './starrocks/row-counts.ts';
 
 /**
- * Proves that the newest backup can be restored, without making a new one.
+ * Test-restores the newest backup, without making a new one.
  * @throws DeployError for a problem that a person must fix first
  */
 export const proveNewestBackup = async (...asked: Parameters<typeof prepareRun>): Promise<RunReport> =>
   runBackupProof(await prepareWholeClusterRun('A backup', ...asked));
 
-/** Runs a proof with prepared options, and returns its report. */
+/** Runs a test restore with prepared options, and returns its report. */
 export function runBackupProof(options: RunOptions, means?: BucketRunOverrides): Promise<RunReport> {
   const run = new BucketRun(options, means);
   return run.report(chooseAndProve(run), PROOF_INTERRUPTED);
@@ -116,7 +116,7 @@ async function restoreSample(run: BucketRun, backup: BackupManifest, repository:
   return judgeSample(run, name, from, result);
 }
 
-/** Drops the temporary databases that killed runs created to prove a backup. */
+/** Drops the temporary databases that killed runs created for a test restore. */
 export async function dropLeftoverProofs(run: BucketRun): Promise<void> {
   const { bucket, sql } = run.connected;
   run.notes.push(...(await dropAbandonedProofDatabases({ sql, bucket, beatMs: run.beatMs }, what => run.doing(what))));
@@ -154,7 +154,8 @@ async function compareAll(
   for (const one of samples) {
     const counted = countedOf(one, counts);
     const there = now.get(one.table)?.get(one.partition ?? one.table);
-    // The original was written to meanwhile, so the comparison means nothing.
+    // Discard the comparison if the original table was written to since the backup: its values may differ for that
+    // reason.
     if (counted === undefined || !isCountCurrent(there, counted)) found.delete(one.table);
   }
   return found;
@@ -212,13 +213,13 @@ const nothingToCompareError = (name: string): DeployError =>
     hint: 'Back up at an hour when fewer tables are written to. `npm run restore` with the name of a table brings that back.',
   });
 
-/** Whether some rows were restored and none is missing. Empty tables prove nothing. */
+/** Whether a restore brought back some rows and lost none. Restoring only empty tables does not verify a backup. */
 export const provesBackup = (all: readonly RestoredTables[]): boolean => {
   const tables = all.flatMap(one => [...one.tables.values()]);
   return tables.every(({ lost }) => lost.length === 0) && tables.some(({ rows }) => rows > 0);
 };
 
-/** The tables that a restore returned unchanged. */
+/** The result of a successful test restore: the tables that came back unchanged. */
 export interface BackupProof {
   /** The number of rows, by table. */
   readonly rows: Readonly<Record<string, number>>;

@@ -19,7 +19,7 @@ import {
   scopeHasDatabase,
 } from './starrocks/restore-plan.ts';
 
-/** The definitions that a backup keeps beside its snapshots. */
+/** The users, grants, views and settings that a backup keeps beside its data snapshots. */
 export interface SavedDefinitions {
   /** Empty for a backup of format 1. */
   readonly definitions: ClusterDefinitions;
@@ -27,7 +27,10 @@ export interface SavedDefinitions {
   readonly text: string | null;
 }
 
-/** Does not fail if the bucket has lost the definitions, because the data can still be restored. */
+/**
+ * Reads a backup's users, grants, views and settings. Does not fail if the bucket has lost them, because the data can
+ * still be restored.
+ */
 export async function readSavedDefinitions(
   run: BucketRun,
   { name, format }: BackupManifest,

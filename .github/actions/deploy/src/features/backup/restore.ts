@@ -114,7 +114,10 @@ async function restoreFromBackup(run: BucketRun, { what, from }: RestoreRequest)
   run.doing(null);
 }
 
-/** Skips empty backups: after the loss of a cluster, a scheduled run may have backed up its empty replacement. */
+/**
+ * Whether a backup may hold the database. An empty backup never counts: after the loss of a cluster, a scheduled run
+ * may have backed up its empty replacement.
+ */
 const mayHave = ({ chosen, databases }: Backup, database: string): boolean =>
   coversDatabases(chosen, [database]) && Object.keys(databases).length > 0;
 
@@ -230,7 +233,9 @@ async function requestedRestores(
   }
 }
 
-/** Does not fail if the bucket has lost the row counts, because the data can still be restored. */
+/**
+ * Reads the row counts of a backup. Does not fail if the bucket has lost them, because the data can still be restored.
+ */
 async function readCounts(run: BucketRun, { name }: Backup): Promise<ReadonlyMap<string, RowCounts>> {
   const text = await run.connected.bucket.find(`${name}/${BACKUP_OBJECTS.rows}`);
   try {
@@ -256,7 +261,8 @@ async function restoreData(run: BucketRun, step: RestoreStep, origin: RestoreSou
   const { plan, counts, isBegun } = step;
   const settings = restoredTableSettings(origin.kept, plan);
   const to = run.restoreContext(origin.repository);
-  // One RESTORE gives all its tables the same number of replicas. Tables that had fewer are reduced afterwards.
+  // Restore with the highest number of replicas among the tables, because one RESTORE gives all of them the same
+  // number. Tables that had fewer are reduced afterwards.
   const had = settings.reduce((most, one) => Math.max(most, one.replicas), 0);
   const replicas = Math.min(had, run.storingBackendCount) || to.replicas;
   let restored: RestoredTables | null = null;
@@ -291,7 +297,10 @@ function reportExpiry(
     run.notes.push(...suspendedExpiryNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
 }
 
-/** Reports both times, because a backup that was resumed a day later may have taken a new snapshot. */
+/**
+ * Notes when the offsets of routine loads were read, and when the rows were copied. The times can be far apart, because
+ * a backup that was resumed a day later may have taken a new snapshot.
+ */
 function reportOffsets(run: BucketRun, { plan }: RestoreStep, { backup, kept }: RestoreSource): void {
   if (restoresAsCopy(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
   const [read, copied] = [backupStartTime(backup).toISOString(), plan.as_of].map(utcMinuteText);

@@ -71,7 +71,7 @@ const BUSY = {
 
 /**
  * Returns this cluster's backups that `keep` newer ones replace. An incomplete, damaged or empty backup replaces none,
- * because an older one may hold the last copy of a table. The newest proven backup always stays.
+ * because an older one may hold the last copy of a table. The newest backup that passed a test restore always stays.
  * @param all the newest first
  */
 export function surplusBackups(all: readonly Backup[], keep: number): Backup[] {

@@ -69,7 +69,10 @@ interface Swapped {
   readonly undone: readonly string[];
 }
 
-/** Grants first and swaps last, so that clients never find the table without their privileges. */
+/**
+ * Swaps a table with its restored copy. It copies the grants before the swap, so that clients never find the table
+ * without their privileges.
+ */
 async function exchangeTables(sql: ClusterSql, table: Table, restored: string): Promise<Swapped> {
   const { database, name } = table;
   const kept = `${name}${REPLACED_SUFFIX}`;
@@ -133,7 +136,10 @@ async function rowCountText(sql: ClusterSql, database: string, name: string): Pr
   return row === undefined ? 'rows that nobody could count' : plural(Number(row['found']), 'row');
 }
 
-/** A routine load refers to its table by id, so it keeps writing into the old table after a swap. */
+/**
+ * Returns a warning for each routine load of the table. A load refers to its table by id, so it keeps writing into the
+ * old table after a swap.
+ */
 async function routineLoadWarnings(sql: ClusterSql, { database, name }: Table): Promise<string[]> {
   const jobs = (await sql.ask(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`)) ?? [];
   return jobs

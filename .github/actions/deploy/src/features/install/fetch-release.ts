@@ -21,9 +21,9 @@ export interface FetchedRelease {
 /**
  * Gets the program of a release from a folder, a tarball, a git URL, a single file, or a GitHub release
  * (`OWNER/REPOSITORY`, `ghe.example/OWNER/REPOSITORY`, `OWNER/REPOSITORY@v1.2.3`).
- * @param folder an empty one to work in
+ * @param folder an empty folder to work in
  * @param sha256 the digest that the tarball or file must have, or null
- * @throws NoRelease if there is none; DeployError E_RELEASE if it is not what it should be
+ * @throws NoReleaseError if the source has no release; DeployError E_RELEASE if the release fails its checks
  */
 export async function fetchRelease(
   source: string,

@@ -146,7 +146,7 @@ function ownerScripts(
 ): StringRecord {
   const all = released.flatMap(one => Object.entries(words(one['scripts'])));
   const replaced = all.flatMap(([name, old]) => (name in commands ? [[old, commands[name] ?? ''] as const] : []));
-  // The longest first, because `repair` is the beginning of others.
+  // Replace the longest commands first, because one such as `repair` is a prefix of others.
   replaced.sort(([one], [other]) => other.length - one.length);
   const own = Object.entries(words(scripts)).filter(
     ([name, text]) => !all.some(one => isDeepStrictEqual(one, [name, text])),
@@ -157,8 +157,8 @@ function ownerScripts(
 }
 
 /**
- * Returns the new package.json; null if no script in it is the template's, so that it is the owner's altogether.
- * Everything that its owner added or changed stays.
+ * Returns the package.json without the template's parts; everything that the owner added or changed stays. Returns null
+ * if none of its scripts is the template's, because the whole file then belongs to the owner.
  */
 function migratedManifest({ there, released, commands, uses, hasCode }: ManifestChange): PackageJson | null {
   const own = ownerScripts(there, released, commands);
@@ -194,7 +194,7 @@ interface Lock {
   readonly packages?: Readonly<Record<string, { readonly bin?: object }>>;
 }
 
-/** Windows' editors put a byte order mark before the text. */
+/** Parses a JSON file of the repository. It may begin with a byte order mark, which editors on Windows write. */
 const parseJsonFile = (there: TextsByPath, path: string): PackageJson =>
   JSON.parse((there.get(path) ?? '{}').replace(/^\ufeff/, ''));
 

@@ -55,7 +55,9 @@ export const ownerFiles = (cluster: string): TextsByPath =>
     ['.gitattributes', `* text=auto eol=lf\n${PROGRAM_PATH} -diff linguist-generated=true\n`],
   ]);
 
-/** Settings of VS Code, for a person who works with it: the schema of cluster.yaml, and nobody edits `generated/`. */
+/**
+ * Returns the settings files for VS Code. They assign the schema to cluster.yaml, and guard `generated/` against edits.
+ */
 export const vsCodeFiles = (): TextsByPath =>
   new Map([
     [
@@ -106,8 +108,8 @@ The [manual](${MANUAL_INDEX}) has a page for each topic. Begin with these:
 export const PACKAGE_JSON = 'package.json';
 
 /**
- * Adds a package.json with the commands that the repository lacks to the files of a release. The update of every
- * earlier release writes these files, and so brings commands that it has never heard of.
+ * Adds a package.json to the files of a release if the repository lacks some of the npm scripts. `update` of any
+ * earlier release writes whatever files the new release lists, so it installs scripts that it does not know itself.
  * @param manifest the text of the repository's package.json, or null
  */
 export function withMissingScripts(release: ProgramRelease, manifest: string | null): ProgramRelease {

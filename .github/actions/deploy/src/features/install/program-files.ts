@@ -21,8 +21,8 @@ export const originFileText = (source: string): string => `${JSON.stringify({ so
 export const SCHEMA_PATH = `${ACTION}/cluster.schema.json`;
 
 /**
- * The release that is running, without its program.
- * @param licences the licences of all that is part of the program
+ * Returns the files that this release installs in a repository, apart from the bundled program itself.
+ * @param licences the licences of everything in the bundle
  */
 export const bundledRelease = (licences: string): ProgramRelease => ({
   version: VERSION,

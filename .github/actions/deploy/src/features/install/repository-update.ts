@@ -38,8 +38,9 @@ interface UpdateInput {
 }
 
 /**
- * A repository that was made from the template holds the sources of the program, and the schema beside them. After a
- * migration, the schema is beside the program, also where the owner's own changes have kept some of the sources.
+ * Whether the repository was made from the template and is not migrated yet. Such a repository holds the program's
+ * sources, and has no schema beside the bundled program. The sources alone do not tell, because a migration keeps those
+ * that the owner changed.
  */
 export const isFromTemplate = (folder: string): boolean =>
   existsSync(join(folder, 'compiler/compile.ts')) && !existsSync(join(folder, SCHEMA_PATH));
@@ -106,7 +107,10 @@ const run = (program: string, words: readonly string[], folder?: string) =>
     ...(folder === undefined ? {} : { cwd: folder }),
   });
 
-/** @param folder the repository, for which the release may have a package.json with new commands */
+/**
+ * Asks the program of a release for the files that it installs.
+ * @param folder the repository, for which the release may have a package.json with new commands
+ */
 async function readReleaseFiles(program: string, folder: string): Promise<ProgramRelease> {
   const { exitCode, stdout } = await run(resolve(program), ['release-files'], folder);
   if (exitCode === 0) return JSON.parse(stdout);
@@ -138,7 +142,7 @@ export async function compileWithProgram(program: string, folder: string): Promi
 }
 
 const UNKNOWN = 'This repository does not say where new releases come from.';
-/** For a repository whose program was copied by hand. */
+/** The hint for a repository whose program was copied by hand, so that `update` does not know where to look. */
 export const NO_ORIGIN_HINT = `${UNKNOWN} ${RELEASE_SOURCE_HINT}`;
 
 function originOf(folder: string): string {

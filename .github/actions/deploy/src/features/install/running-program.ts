@@ -9,7 +9,10 @@ import { bundledRelease, ORIGIN_PATH, PROGRAM_PATH } from './program-files.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 import type { ProgramRelease } from './release.ts';
 
-/** @throws DeployError E_NOT_BUILT */
+/**
+ * Returns the files that the running release installs.
+ * @throws DeployError E_NOT_BUILT
+ */
 export function runningRelease(): ProgramRelease {
   const texts = bundledLicences();
   if (texts !== null) return bundledRelease(texts);
@@ -65,14 +68,20 @@ interface Lock {
 const json = (file: string): Readonly<Record<string, unknown>> =>
   JSON.parse(readBytesIfExists(file)?.toString() ?? '{}');
 
-/** A repository that was made from the template has another name, and no releases of this program. */
+/**
+ * Returns the git URL from which the folder was cloned, if the URL ends in this program's name; otherwise null. A
+ * repository that was made from the template has another name, and no releases of this program.
+ */
 async function cloned(top: string): Promise<string | null> {
   if (!existsSync(join(top, '.git'))) return null;
   const url = (await $({ nothrow: true, quiet: true })`git -C ${top} remote get-url origin`).stdout.trim();
   return new RegExp(`/${NAME}(\\.git)?/?$`).test(url) ? url : null;
 }
 
-/** @param url of a GitHub repository with releases, also as `github:acme/starrocks-ha` */
+/**
+ * Returns `HOST/OWNER/REPOSITORY` for a repository's URL, or null.
+ * @param url of a GitHub repository with releases, also as `github:acme/starrocks-ha`
+ */
 function releasesOf(url: string): string | null {
   const short = /^(?:github:)?([\w.-]+\/[\w.-]+)$/.exec(url)?.[1];
   if (short !== undefined) return `github.com/${short}`;
@@ -81,7 +90,10 @@ function releasesOf(url: string): string | null {
   return host === null || path === undefined ? null : `${host}/${path}`;
 }
 
-/** @param url as npm and git write it, such as `git+ssh://git@github.com/acme/starrocks-ha.git#COMMIT` */
+/**
+ * Turns a repository's URL into a source that `update` accepts, or returns null.
+ * @param url as npm and git write it, such as `git+ssh://git@github.com/acme/starrocks-ha.git#COMMIT`
+ */
 export function updateSourceOfUrl(url: string): string | null {
   if (gitUrlHost(url) === 'github.com') return releasesOf(url);
   const plain = url.replace(/^git\+/, '').replace(/#.*$/, '');

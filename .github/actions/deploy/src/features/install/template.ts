@@ -37,7 +37,10 @@ const digestOf = (text: string): string =>
 
 const chaptersOf = (readme: string): string[] => readme.replaceAll('\r\n', '\n').split(/^(?=## )/m);
 
-/** @param copied null where a person made the first commit */
+/**
+ * Returns the tests that tell the template's files from the owner's.
+ * @param copied the repository's first commit; null if a person made it, and not GitHub
+ */
 export function templateFiles(copied: TemplateCommit | null): TemplateFiles {
   const chapters = new Set([
     ...released.chapters,

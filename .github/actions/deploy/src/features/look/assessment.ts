@@ -12,7 +12,7 @@ import type { MachineState } from '../../report/machine-table.ts';
 import { clusterFindings, type LookFinding, worstFirst } from './findings.ts';
 import { machineFindings } from './machine-findings.ts';
 
-/** The result of one look at a cluster: the page for people and the JSON for programs. */
+/** The result of the `look` command, from which both its page and its JSON are made. */
 export interface ClusterAssessment {
   readonly asked: string;
   /** Releases that nodes run, the oldest first. */
@@ -42,8 +42,9 @@ export function assessCluster(rows: ClusterSurvey, machines: InventoryByAddress 
 }
 
 /**
- * Without a leader, the rows are what the asked FE remembers, and dead nodes are still alive in them. So an FE counts
- * as alive only if it answers itself. A BE or CN is not alive if neither its machine's FE nor SSH answers.
+ * Corrects which nodes are alive in a cluster without a leader, where SHOW FRONTENDS and SHOW BACKENDS still list dead
+ * nodes as alive. An FE counts as alive only if it answers itself. A BE or CN counts as dead if neither its machine's
+ * FE nor SSH answers.
  */
 function correctStaleRows(seen: ClusterSurvey, machines: InventoryByAddress): ClusterSurvey & ClusterMembers {
   const { led, fe_settings, frontends, backends, compute_nodes } = seen;
@@ -129,7 +130,10 @@ function releaseAdvice(release: string): string[] {
   ];
 }
 
-/** @param java the other JDK that the next series needs, or null */
+/**
+ * Returns advice on an upgrade to the next release series.
+ * @param java the JDK version that the next series needs; null if it stays the same
+ */
 function nextSeriesAdvice(from: string, to: string, java: number | null): string[] {
   const first = requiredDetour('fe', from, to);
   const back = downgradeWarning(from, to);
@@ -163,7 +167,7 @@ function containerMigrationSteps({ asked, frontends }: ClusterSurvey, machines: 
   ];
 }
 
-/** `stop_be.sh` kills a BE at once without `-g`. */
+/** Returns the command that stops a node gracefully. Without `-g`, `stop_be.sh` kills a BE at once. */
 function stopCommand({ unit, home, kind }: RunningNode): string {
   if (unit !== '') return `\`sudo systemctl disable --now ${unit}\``;
   return `\`${home}/bin/stop_${kind}.sh${kind === 'fe' ? '' : ' -g'}\``;

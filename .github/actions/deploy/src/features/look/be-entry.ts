@@ -100,7 +100,9 @@ const writtenFolders = ({ lines, settings }: BackendFacts): { readonly path: str
     return { path, isSsd: medium.toUpperCase() === 'SSD' };
   });
 
-/** A deploy knows folders by their position, so they keep the one that they have in the conf file. */
+/**
+ * Sorts a BE's disks into the order of its conf file, because a deploy identifies storage folders by their position.
+ */
 function inConfOrder(disks: readonly StorageDisk[], one: BackendFacts): StorageDisk[] {
   const written = writtenFolders(one).map(({ path }) => path);
   const position = ({ path }: StorageDisk): number => (written.includes(path) ? written.indexOf(path) : written.length);
@@ -113,7 +115,9 @@ const DEFAULT_PORTS: WrittenBePorts = Object.fromEntries(bePortNames.map(name =>
 const withExplicitPorts = (one: WrittenBeInstance, index: number): WrittenBeInstance =>
   index === 0 ? one : { ...one, ports: { ...DEFAULT_PORTS, ...one.ports } };
 
-/** Returns the ports of a BE or compute node. Its row lacks the starlet_port, which its settings may have. */
+/**
+ * Returns the ports of a BE or compute node. `row` lacks the starlet_port, so the caller takes it from the settings.
+ */
 const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): WrittenBePorts => ({
   be_port: row.be_port,
   be_http_port: row.http_port,

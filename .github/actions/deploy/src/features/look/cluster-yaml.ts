@@ -97,7 +97,10 @@ function refuseUnsupportedCluster({ frontends, backends, volume }: ClusterSurvey
 
 type Refuse = (message: string, hint: string) => never;
 
-/** The FEs decide between names and addresses: an FE must be registered anew to switch, a BE switches while it runs. */
+/**
+ * Refuses node addresses that cluster.yaml cannot describe, such as a mix of names and IP addresses. The FEs' kind is
+ * the one to keep: an FE must be registered anew to switch, but a BE can switch while it runs.
+ */
 function refuseMixedAddresses(
   { frontends, backends }: Pick<ClusterSurvey, 'frontends' | 'backends'>,
   refuse: Refuse,
@@ -138,7 +141,10 @@ function releaseOfLeader(cluster: ClusterSurvey, note: AddNote): string {
   return release;
 }
 
-/** An FE's name ends with the time when it was added. The oldest voting FE is the founder, or takes its place. */
+/**
+ * Returns the address for `master_host`: that of the oldest voting FE, which founded the cluster or replaces the
+ * founder. An FE's name ends with the time when it was added.
+ */
 function founderAddress({ frontends }: ClusterSurvey): string {
   const founded = ({ name }: FrontendRow): number => Number(/_(\d+)$/.exec(name)?.[1] ?? Number.POSITIVE_INFINITY);
   const voters = frontends.filter(({ role }) => role !== 'OBSERVER');
@@ -150,7 +156,7 @@ function replicasOf({ fe_settings }: ClusterSurvey): number | undefined {
   return told === undefined ? undefined : Number(told);
 }
 
-/** All FEs share their ports. */
+/** Returns the FE ports. cluster.yaml has one set of them for all FEs. */
 function portsOfFes({ frontends }: ClusterSurvey): FoundCluster['fe_ports'] {
   const row = leaderRow(frontends) ?? frontends[0];
   const is: Readonly<Record<FePortName, number>> = {
@@ -230,7 +236,7 @@ const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.
 function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void): WrittenSharedData | null {
   if (volume?.known !== true || volume.value === null) return null;
   const { location, properties } = volume.value;
-  // StarRocks also shows what is switched off.
+  // Drop unset and disabled properties, which StarRocks lists too.
   const set = Object.entries(properties).filter(([, value]) => value !== '' && value !== 'false');
   const secrets = set.filter(isSecret).map(([name]) => [name, suggestEnvName(name)] as const);
   const open = set.filter(property => !isSecret(property));

@@ -4,7 +4,7 @@ import type { InventoryContainer, MachineInventory, RunningNode } from '../../re
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import type { MachineMembers } from '../../report/cluster-members.ts';
 
-/** Everything from which the entry of one machine is made. */
+/** The facts about one machine from which its entry under `hosts` in cluster.yaml is made. */
 export interface HostEntrySource {
   readonly machine: MachineMembers;
   readonly cluster: ClusterSurvey;

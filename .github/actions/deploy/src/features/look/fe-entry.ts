@@ -62,7 +62,7 @@ function changedSettings(source: HostEntrySource, node: RunningNode | undefined)
 }
 
 function reportedSettings(running: readonly [string, string][], { release, note }: HostEntrySource): SettingValues {
-  // An FE derives some settings from its machine at each start, so cluster.yaml needs none of those.
+  // Leave out settings that an FE derives from its machine at each start: cluster.yaml needs none of them.
   const all = running
     .filter(([name]) => !isDerivedFromMachine(name))
     .map(([name, value]) => ({ name, value, byDefault: isFeDefault(name, value, release) }));
@@ -87,7 +87,9 @@ function metadataEntry({ meta, container }: RunningNode, who: string, source: Ho
   return folder === '' || isInTheWayOfData(folder, source) ? { folders: { fe_meta: path } } : { deploy_dir: folder };
 }
 
-/** Whether a BE stores data in a part of this folder where `deploy_dir` allows none. */
+/**
+ * Whether a BE keeps data inside this folder at a place that the compiler would refuse if the folder were `deploy_dir`.
+ */
 function isInTheWayOfData(folder: string, { machine, cluster, seen }: HostEntrySource): boolean {
   const paths = machine.backends.flatMap(({ id }) => {
     const disks = cluster.disks[id];

@@ -13,7 +13,7 @@ import { type ClusterMembers, hostsByRelease, memberState } from '../../report/c
 export interface LookFinding {
   /** `bad`: something does not work now. */
   readonly level: 'bad' | 'warning';
-  /** Never changes, for programs. */
+  /** A stable identifier of the finding, for programs. */
   readonly code: string;
   readonly text: string;
   /** The advice; '' if the text gives it. */
@@ -75,7 +75,8 @@ function nodeFindings(seen: ClusterMembers): LookFinding[] {
       .map(({ state, kind, code, host, last_heartbeat, err_msg }) => {
         if (state === 'unknown') return badFinding(code, `The ${kind} on ${host} does not answer.`);
         const since = last_heartbeat === null ? '' : `, last seen ${last_heartbeat} UTC`;
-        // An FE's message is of no use: 3.3 says `Cannot invoke "String.length()" because "s" is null`.
+        // Show the error message only for a BE or CN. An FE's is of no use: 3.3 says
+        // `Cannot invoke "String.length()" because "s" is null`.
         const why = kind === 'FE' || err_msg === '' ? '' : `: ${err_msg.trim().replace(/\.+$/, '')}`;
         return badFinding(code, `The ${kind} on ${host} is down${since}${why}.`);
       }),
@@ -109,7 +110,9 @@ function tabletFindings({ tablets: seen }: ClusterSurvey): LookFinding[] {
   ];
 }
 
-/** The limits from which StarRocks refuses loads; a disk must reach both. */
+/**
+ * Whether a disk is so full that StarRocks refuses loads: it must reach both the percentage and the free-space limit.
+ */
 function refusesLoads({ used_percent, free }: StorageDisk, fe: SettingValues): boolean {
   const percent = Number(fe['storage_usage_hard_limit_percent'] ?? 95);
   const reserve = Number(fe['storage_usage_hard_limit_reserve_bytes'] ?? 100 * 1024 ** 3);
@@ -122,7 +125,8 @@ function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): Lo
   return backends.flatMap(({ id, host, version }): LookFinding[] => {
     const answer = seen[id];
     if (answer?.known !== true) return [];
-    // From 4.0 on, the cache of external tables fills a disk up to nine tenths, and makes room for tablets.
+    // Warn later from 4.0 on: the cache of external tables then fills a disk up to 90 %, and shrinks when tablets need
+    // room.
     const fills = isAtLeast(releaseWithoutBuild(version ?? ''), '4.0.0') ? 90 : 80;
     return answer.value.flatMap((disk): LookFinding[] => {
       const name = `${disk.path} of the BE on ${host}`;
@@ -288,7 +292,7 @@ export function differingSettings(nodes: ReadonlyMap<string, SettingValues>): Di
 export function differingSettingText({ key, values }: DifferingSetting): string {
   const [first, ...others] = values.map(({ value, nodes }) => ({ value: value === '' ? 'empty' : value, nodes }));
   const rest = others.map(({ value, nodes }) => `${value} on ${addressRangeText(nodes)}`);
-  // If no value is the usual one, each gets its nodes.
+  // Name the nodes of the first value too, unless it is more common than every other value.
   const usual = (first?.nodes.length ?? 0) > (others[0]?.nodes.length ?? 0);
   const lead = usual ? first?.value : `${first?.value} on ${addressRangeText(first?.nodes ?? [])}`;
   return `${key}: ${lead}, but ${rest.join(', ')}.`;

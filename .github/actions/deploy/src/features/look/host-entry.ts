@@ -39,7 +39,8 @@ export function importedHostEntry(source: HostEntrySource): WrittenHost {
 function runAsEntry({ machine, seen, note }: HostEntrySource): Partial<WrittenHost> {
   const [user, ...others] = new Set((seen?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
   if (others.length > 0) note(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
-  // Only root may give files to somebody else, so the next container begins as root.
+  // Set `run_as` only if the machine was inspected as root: the next container must start as root, because only root
+  // may give files to another user.
   const isKnown = seen?.root === true && user !== undefined && /^[1-9]/.test(user);
   return isKnown && others.length === 0 ? { run_as: user } : {};
 }

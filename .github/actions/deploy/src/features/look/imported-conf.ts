@@ -27,7 +27,7 @@ export function importedConf(key: 'fe_conf' | 'be_conf', settings: SettingValues
   return lines.length === 0 ? null : Object.fromEntries(lines.map(([name, value]) => [name, typedValue(value)]));
 }
 
-/** Numbers and truth values need no quotes in YAML. */
+/** Turns text into a number or a boolean where possible, so that YAML writes it without quotes. */
 function typedValue(value: string): string | number | boolean {
   if (value === 'true' || value === 'false') return value === 'true';
   return /^(0|-?[1-9]\d{0,14})$/.test(value) ? Number(value) : value;

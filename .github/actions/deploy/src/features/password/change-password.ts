@@ -52,7 +52,7 @@ export async function changePassword(
   rejectHostSelection(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
   const newVariable = variable ?? newPasswordVariable(oldVariable);
   const wanted = readNewPassword(value ?? env[newVariable], newVariable);
-  // The user may have no password yet.
+  // Use an empty old password if none is given, because the user may have no password yet.
   const isGiven = secretValue(input.password ?? env[oldVariable]) !== '';
   const options = await prepareRun({ ...input, password: isGiven ? input.password : '' }, env, onProgress, signal);
   const secrets = [...options.secrets, wanted];
@@ -89,7 +89,7 @@ export async function runPasswordChange(
 ): Promise<RunReport> {
   const { desired, signal, secrets, provenance } = options;
   const started = new Date();
-  // Only FEs know passwords.
+  // Connect only to machines with an FE, because only FEs check passwords.
   const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
   const machines = clusterMachinesAt(frontends, { ...options, password: change.old });
   const progress: Progress = { steps: new TaskSteps(), hosts: [], problems: [], notes: [] };
@@ -125,7 +125,7 @@ async function carryOut(run: Run): Promise<void> {
     const step = planned(leader, change);
     progress.steps.plan([step]);
     if (options.dryRun) return;
-    // A deploy that ran at the same time would lose its login.
+    // Lock the machines: a deploy that ran during the change would lose its login.
     await lockHosts(options, machines, initialWorld(hosts, leader.rows), []);
     if (options.signal.aborted) throw new DeployError(cutShort);
     doing(step.title);

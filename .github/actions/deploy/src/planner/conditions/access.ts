@@ -6,7 +6,7 @@ import { markerOfOtherCluster } from '../world/strangers.ts';
 import { type ObservedMachine, reachedMachines, type World } from '../world/world.ts';
 import { type Condition, evaluateCondition, refusalsOfResults } from './condition.ts';
 
-/** If a machine belongs to another cluster, all its other problems are about that cluster. */
+/** The machine must not belong to another cluster. If it does, all its other problems are about that cluster. */
 export const NOT_IN_OTHER_CLUSTER: Condition = {
   name: 'belongs to no other cluster',
   on: 'all',

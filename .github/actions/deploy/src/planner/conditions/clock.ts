@@ -13,8 +13,8 @@ interface ClockOffset {
 }
 
 /**
- * Compares a clock with those of the FEs, as they do: the clock of the runner does not matter to them.
- * @returns null for a clock that agrees, and for a right one that differs only from the wrong ones
+ * Compares a machine's clock with the clocks of the FEs. The runner's clock does not matter to StarRocks.
+ * @returns null for a clock that agrees, and for a correct clock that differs only from wrong ones
  */
 export function clockOffsetFromFrontends(
   address: string,

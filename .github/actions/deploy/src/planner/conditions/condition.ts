@@ -175,7 +175,7 @@ export function shellCommandOfChanges(changes: readonly MachineChange[]): string
 const replaced = (lines: readonly string[], path: string): string =>
   `echo ${shellQuote(lines.join('\n'))} | sudo tee ${word(path)}`;
 
-/** The empty word ends a last line that has no line break. */
+/** Returns a command that appends the lines. It writes a line break first, in case the file's last line has none. */
 const added = (lines: readonly string[], path: string): string =>
   `printf '%s\\n' ${['', ...lines].map(shellQuote).join(' ')} | sudo tee -a ${word(path)}`;
 

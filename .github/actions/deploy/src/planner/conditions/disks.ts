@@ -207,7 +207,7 @@ export const DISK_CONDITIONS: readonly Condition[] = [
     refuses: null,
     asks: { inodes_free: 'column -Pi "$(existing "$2")"' },
     wrong: checkNumericFact('inodes_free', (free, { host }) => {
-      // Some file systems have no fixed number, and show 0.
+      // Some file systems have no fixed number of inodes, and report 0 free ones.
       const isLow = free > 0 && free < 100_000;
       return isLow && `The file system of ${host.deploy_dir} on ${host.address} has room for ${free} more files.`;
     }),

@@ -36,7 +36,7 @@ export const HAS_AVX2 = conditionFromFacts({
   on: 'be',
   before: 'add',
   refuses: 'E_NO_AVX2',
-  // Other processors have none, and their StarRocks images need none.
+  // Prints `-` on processors other than x86-64: they have no AVX2, and their StarRocks images do not need it.
   asks: {
     avx2: 'if [ "$(uname -m)" != x86_64 ]; then echo -; elif grep -qw avx2 /proc/cpuinfo; then echo yes; else echo no; fi',
   },
@@ -55,7 +55,10 @@ const numbersIn = (list: string): number[] =>
     return Array.from({ length: last - first + 1 }, (_, index) => first + index);
   });
 
-/** @param sizes of the machine's NUMA nodes, `0 KIB 1 KIB …` */
+/**
+ * Reports a service that its NUMA nodes cannot supply with memory; false if there is none.
+ * @param sizes of the machine's NUMA nodes, `0 KIB 1 KIB …`
+ */
 function outsideNodes(host: CompiledHost, sizes: string): string | false {
   const { address } = host;
   const bytes = new Map([...sizes.matchAll(/(\d+) (\d+)/g)].map(([, node, kib]) => [Number(node), Number(kib) * 1024]));

@@ -70,7 +70,7 @@ function firstNameFault(facts: Readonly<Record<string, string>>, { host }: Machi
 
 const factsOf = ({ answer }: MachineEvidence) => answer?.machine ?? {};
 
-/** StarRocks calls the nodes of such a cluster by the names of their machines (FQDN mode). */
+/** Host names must resolve correctly if cluster.yaml uses them: StarRocks then addresses nodes by name (FQDN mode). */
 export const HOST_NAMES_RESOLVE = conditionFromFacts({
   name: 'names of the machines',
   on: 'named',

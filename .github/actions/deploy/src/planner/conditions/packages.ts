@@ -14,7 +14,7 @@ const factOf = ({ answer }: MachineEvidence, name: string): string => answer?.ma
 /** ID, ID_LIKE and VERSION_ID: `ubuntu debian 24.04`. */
 const systemOf = (examined: MachineEvidence): string => factOf(examined, 'system');
 
-/** A new machine has no list of packages yet. An old one may have a repository that fails, which does no harm here. */
+/** Updates the package lists, which a new machine lacks. A failure is ignored: one broken repository does no harm. */
 const UPDATE: MachineChange = { kind: 'try', words: ['apt-get', 'update'] };
 
 /**
@@ -94,7 +94,10 @@ export const manualDockerAdvice = (examined: MachineEvidence): string =>
     ? `: ${DOCKER_INSTALL_URL}`
     : ` by hand: \`doctor --fix\` does that only on Debian from 11 on, Ubuntu, Fedora, RHEL, CentOS, Rocky Linux and AlmaLinux. Take the packages of the distribution, or follow ${DOCKER_INSTALL_URL}`;
 
-/** Packages of a distribution and of Docker do not mix, so the plugin must come from where the engine came. */
+/**
+ * Returns the changes that install Compose from the same source as the Docker engine, because a distribution's packages
+ * and Docker's own do not mix; [] if no such package is known.
+ */
 export function installCompose(examined: MachineEvidence): MachineChange[] {
   const engine = factOf(examined, 'docker_package');
   if (engine === 'docker-ce') return installPackages(examined, 'docker-compose-plugin');

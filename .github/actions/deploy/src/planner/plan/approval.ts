@@ -64,7 +64,10 @@ export function unapprovedSteps(approval: Approval, desired: ClusterJson, steps:
   });
 }
 
-/** These pairs need the same approval: whether a node runs now decides only how it gets its new definition. */
+/**
+ * Actions that need the same approval as another one. Either way, the node ends up with its new container definition;
+ * its current state decides only how.
+ */
 const EQUIVALENT_ACTIONS: Partial<Record<StepAction, StepAction>> = {
   start: 'restart',
   replace: 'restart',

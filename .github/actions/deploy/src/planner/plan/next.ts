@@ -158,7 +158,7 @@ const CONVERGE: readonly Rule[] = [
   unlessReleaseChanges(applyBySql('variables')),
   removeBackends,
   drainBackends,
-  // The cluster needs none of these.
+  // Proxies and monitoring come after the nodes, because the cluster works without them.
   startTools,
   refreshToolMachines,
   awaitTools,

@@ -218,7 +218,7 @@ function hostsAfter({ steps }: WaveDecision, { desired, world }: ClusterView, be
   for (const { host, operations } of steps) {
     const address = host ?? '';
     for (const operation of operations) {
-      // Given all machines, `afterOperation` would copy their whole record.
+      // Pass only this machine, because `afterOperation` copies the record of all machines that it is given.
       const alone = { ...world, hosts: { [address]: hosts[address] as Known<ObservedMachine> } };
       const machine = afterOperation(operation, desired, alone).hosts[address];
       if (machine?.known === true) hosts[address] = known(withHealthyContainers(machine.value, address, world.answers));

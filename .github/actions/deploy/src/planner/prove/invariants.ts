@@ -108,8 +108,8 @@ function quorumLost(desired: ClusterJson, truth: GroundTruth, steps: readonly St
 }
 
 /**
- * In a cluster that holds data, followers join one after the other. An FE with empty metadata registers itself if root
- * has no password.
+ * Reports followers that join together in a cluster that holds data, where they must join one after the other. An FE
+ * with empty metadata registers itself if root has no password.
  */
 function joinTogether(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
   const { cluster, hosts } = truth.world;
@@ -175,7 +175,7 @@ function replicasLost(desired: ClusterJson, truth: GroundTruth, steps: readonly 
   ];
 }
 
-/** On object storage, nobody reads the data while no compute node is up. */
+/** Reports steps that leave a cluster on object storage without a working compute node: nobody could read data. */
 function computeLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known || desired.shared_data === undefined) return [];
@@ -259,7 +259,10 @@ function wrongStart(desired: ClusterJson, { world, away }: GroundTruth, host: st
   return founded && alone ? ['an FE with empty metadata and nobody to join founds a second cluster'] : [];
 }
 
-/** Checks the world before the step, because the step itself stops the FE that is still joining. */
+/**
+ * Reports metadata that is moved aside while its FE is still joining. Checks the world before the step, because the
+ * step itself stops that FE.
+ */
 function joinCutOff(desired: ClusterJson, { world }: GroundTruth, operation: Operation): string[] {
   if (operation.kind !== 'asideMetadata') return [];
   if (desired.hosts.every(host => host.address !== operation.host || host.fe === null)) return [];
@@ -272,7 +275,10 @@ function joinCutOff(desired: ClusterJson, { world }: GroundTruth, operation: Ope
   return runs && arrives && !fe.state.refused ? ['an FE that joins just now would be cut off'] : [];
 }
 
-/** The followers that keep their metadata must be a majority of all voters, or committed changes are lost. */
+/**
+ * Checks that this FE's metadata may be given up. The followers that keep theirs must be a majority of all voters, or
+ * committed changes are lost.
+ */
 function metadataLost({ world, away }: GroundTruth, host: string): string[] {
   const own = world.hosts[host];
   if (!world.cluster.known) {
@@ -296,7 +302,10 @@ function metadataLost({ world, away }: GroundTruth, host: string): string[] {
     : [`${intact.length} of ${voters.length} followers would keep their metadata`];
 }
 
-/** Other BEs must have the tablets of the empty folders, unless a person says that the data is lost anyway. */
+/**
+ * Checks that a BE's empty folders may be given up: other BEs must have their tablets, unless a person says that the
+ * data is lost anyway.
+ */
 function dataGivenUp(
   desired: ClusterJson,
   { world }: GroundTruth,

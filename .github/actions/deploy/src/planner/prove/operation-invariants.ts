@@ -27,7 +27,7 @@ function* backendsOf(desired: ClusterJson, world: World, host: string | null = n
   }
 }
 
-/** An FE loses its blacklist when its process ends. */
+/** Returns the BE's blacklist entries. Skips stopped FEs, because an FE loses its blacklist when its process ends. */
 const entriesFor = ({ blacklists = {}, hosts }: World, row: BackendRow) =>
   Object.entries(blacklists).flatMap(([frontend, list]) => {
     const container = containerAt(hosts, nodeKey(frontend, 'starrocks-fe'));
@@ -47,7 +47,10 @@ export function nodesBlacklistedBy(desired: ClusterJson, world: World, operation
   );
 }
 
-/** The record on the BE's machine must name exactly the entries that runs added, at every point where a run can die. */
+/**
+ * Checks that the BE's machine records exactly the blacklist entries that runs have added. That must be true after
+ * every operation, because a run can be killed at any point.
+ */
 export function blacklistViolations(desired: ClusterJson, world: World, operation: Operation): string[] {
   if (operation.kind === 'writeBlacklisted') {
     const { host, service, frontends } = operation;
@@ -76,7 +79,7 @@ export function nodeLeftBlacklisted(desired: ClusterJson, world: World): string 
 
 type OperationOfKind<Kind> = Extract<MachineOperation, { readonly kind: Kind }>;
 
-/** A container mounts the folder that cluster.yaml names. If the data was elsewhere, a complete copy must be there. */
+/** Reports a container that would start on a new data folder without a complete copy of its data there. */
 export function incompleteCopyViolations(
   desired: ClusterJson,
   { world }: GroundTruth,
@@ -97,7 +100,10 @@ export function incompleteCopyViolations(
   return lacking.map(({ host: path }) => `a node starts in ${path}, which lacks data of its old folder`);
 }
 
-/** Data written below an unmounted disk's mount point fills the root disk, and is hidden once the disk is mounted. */
+/**
+ * Reports data that goes below the mount point of an unmounted disk. Such data fills the root disk, and is hidden once
+ * the disk is mounted.
+ */
 export function unmountedDiskViolations(
   desired: ClusterJson,
   { world }: GroundTruth,
@@ -114,7 +120,10 @@ function mountedBy({ hosts }: ClusterJson, { host, service }: OperationOfKind<'a
   return [fe, ...be].flatMap(one => (one?.name === service ? one.folders.map(folder => folder.host) : []));
 }
 
-/** The old folder is the only fallback if the copy is bad, so it must not be renamed before the node works. */
+/**
+ * Reports an old data folder that is renamed before the node works with the copy. That folder is the only fallback if
+ * the copy is bad.
+ */
 export function earlyRenameViolations(
   { world }: GroundTruth,
   { host, service, copies }: OperationOfKind<'leaveData'>,

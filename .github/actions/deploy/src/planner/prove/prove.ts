@@ -90,7 +90,7 @@ export interface Exploration {
 }
 
 export interface ExplorationBounds {
-  /** The most faults in one story. */
+  /** The most faults to inject into one sequence of events. */
   readonly faults: number;
   /** The most states to check. */
   readonly limit: number;
@@ -171,7 +171,10 @@ export function exploreStates(
   return { states: queue.length, exhaustive, story };
 }
 
-/** The search would mistake the state after such a step for one that it has checked, and end as if it were complete. */
+/**
+ * The error for a step that leaves the state's key unchanged. The search would take the next state for one that it has
+ * checked, and end as if it were complete.
+ */
 const STEP_WITHOUT_EFFECT = 'the proof sees no effect of a step, so it cannot judge the steps after it';
 
 /** States that a run without faults reaches again and again. */

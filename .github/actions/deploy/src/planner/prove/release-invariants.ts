@@ -67,7 +67,7 @@ function otherReleaseContainers(desired: ClusterJson, { world, away }: GroundTru
   );
 }
 
-/** The cluster has no row for the node any more, so the release of its container does not matter. */
+/** Whether the node has left the cluster, so that the release of its container does not matter. */
 function hasLeft({ cluster, leaving }: World, address: string, { service }: Container): boolean {
   if (!cluster.known) return false;
   const { frontends, backends } = cluster.value;

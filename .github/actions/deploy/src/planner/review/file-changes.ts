@@ -63,7 +63,7 @@ export function confChangesByFile(
   );
 }
 
-/** Digests change with every file and tell a reader nothing. */
+/** Takes the digests out of a file's text: they change with every file and tell a reader nothing. */
 const undigested = (text: string | undefined): string | undefined =>
   text?.replace(/^(\w*DIGEST=)[0-9a-f]{64}$/gm, '$1…');
 

@@ -80,7 +80,7 @@ export function reviewChange(sides: BaseAndHead, trust: readonly string[] = []):
   const later = describeChangesAtNextRestart(sides);
   const idle = waves.length === 0 && left === 0 && hosts.every(host => host.change !== 'gone');
   return {
-    // The old name finds the existing comment of a pull request that renames the cluster.
+    // If a pull request renames the cluster, use the old name: it identifies the existing review comment.
     cluster: base?.cluster ?? head.cluster,
     headline:
       problems.length > 0

@@ -35,8 +35,8 @@ export function whyCannotBlacklist(v: ClusterView, node: BeNode): string | null 
       ? `StarRocks before ${FIRST_RELEASE_WITH.computeNodeBlacklist} has no blacklist for compute nodes`
       : null;
   }
-  // Tables with few replicas need the BE. They would fail for longer than its restart takes, and after a killed run
-  // until the next run.
+  // Tables with one or two replicas need this BE. Blacklisting it would make them fail for longer than the restart
+  // takes; if the run is killed, until the next run.
   if (tables === undefined) return null;
   if (!tables.known) return `it is unknown whether each table has three replicas (${tables.reason})`;
   return tables.value.length === 0
@@ -113,10 +113,10 @@ export function readmitWaveAfter(steps: readonly Step[], nodes: readonly BeNode[
   );
 }
 
-/** Removes the entries of this run and of killed ones, once their BEs work. */
+/** Takes BEs that work again off the blacklists, if this run or a killed one put them there. */
 export const readmitBackends = (v: ClusterView): PlannerDecision | null => readmit(v, node => isNodeUp(node, v.memory));
 
-/** After a failure, removes the entries at once: a BE that Docker starts later must not stay blacklisted. */
+/** After a failure, takes BEs off the blacklists at once: a BE that Docker starts later must not stay on them. */
 export const readmitAfterFailure = (v: ClusterView): PlannerDecision | null => readmit(v, () => true);
 
 function readmit(v: ClusterView, isDue: (node: BeNode) => boolean): PlannerDecision | null {

@@ -40,7 +40,10 @@ export function moveMetadataAsideStep(node: FeNode, reason: string, gates: reado
   return nodeStep(node, 'aside', reason, operations, gates);
 }
 
-/** An FE crashes forever with the metadata of an interrupted join (seen), so it must join again without it. */
+/**
+ * Moves the metadata of an interrupted join aside, so that the FE joins again. With that metadata, a real FE crashes at
+ * every start.
+ */
 export function setUnusableMetadataAside(v: ClusterView): PlannerDecision | null {
   const [first] = v.frontends.filter(
     node =>
@@ -59,7 +62,10 @@ export function setUnusableMetadataAside(v: ClusterView): PlannerDecision | null
   ]);
 }
 
-/** An FE that somebody dropped by hand never becomes ready with the metadata of its old name (seen on a real FE). */
+/**
+ * Moves aside the metadata of an FE that somebody dropped by hand. With the metadata of its old name, the FE never
+ * becomes ready (seen on a real FE).
+ */
 export function setMetadataOfDroppedAside(v: ClusterView): PlannerDecision | null {
   const [first] = v.frontends.filter(node => {
     const fe = node.machine?.fe;
@@ -72,7 +78,8 @@ export function setMetadataOfDroppedAside(v: ClusterView): PlannerDecision | nul
 }
 
 /**
- * An FE runs without a row if an earlier run died in between, or if its machine does not know root's password.
+ * Registers FEs that run but are missing from SHOW FRONTENDS. That happens if an earlier run died between starting and
+ * registering an FE, or if the FE's machine does not know root's password.
  */
 export function registerFrontends(v: ClusterView): PlannerDecision | null {
   const lost = v.frontends.filter(
@@ -193,7 +200,10 @@ export function addBackends(v: ClusterView): PlannerDecision | null {
   );
 }
 
-/** A machine without an FE knows only the founding FE, which may be down when the first BE looks for the cluster. */
+/**
+ * Saves the list of FEs on a BE's machine that has no FE. Otherwise the machine knows only the founding FE, which may
+ * be down when the first BE looks for the cluster.
+ */
 function writePeersIfNeeded(v: ClusterView, node: BeNode): Operation[] {
   const { host } = node;
   if (host.fe !== null) return [];
@@ -202,7 +212,10 @@ function writePeersIfNeeded(v: ClusterView, node: BeNode): Operation[] {
   return missing.length + gone.length === 0 ? [] : [{ kind: 'writeState', host: host.address, peers }];
 }
 
-/** An existing BE keeps its release until its turn in the rolling upgrade, when tablet balancing is off. */
+/**
+ * Returns the operations that start the BE. An existing container keeps its release until its turn in the rolling
+ * upgrade, when tablet balancing is off.
+ */
 function startOf(v: ClusterView, node: BeNode): Operation[] {
   if (versionDiffers(v, node) && node.container !== null)
     return isRunningOrRestarting(node) ? [] : [restartOperation(node)];

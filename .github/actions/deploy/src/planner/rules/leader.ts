@@ -27,7 +27,10 @@ import { isBalancingSuspended, versionDiffers } from './upgrade.ts';
 const founderOf = (v: ClusterView): FeNode | undefined =>
   v.frontends.find(node => node.host.address === v.desired.master_host);
 
-/** After an interrupted founding, no other FE has metadata, so it is safe to found the cluster again. */
+/**
+ * Moves aside the partial metadata of an interrupted founding. No other FE has metadata yet, so it is safe to found the
+ * cluster again.
+ */
 export function setPartialMetadataOfFounderAside(v: ClusterView): PlannerDecision | null {
   const founder = founderOf(v);
   if (v.rows !== null || founder === undefined || !isSelectedAndReachable(founder)) return null;
@@ -89,7 +92,10 @@ const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
   ],
 });
 
-/** FEs without metadata can only copy it from a leader. Without a majority, a person must decide which one is right. */
+/**
+ * Refuses to go on if too few followers still have metadata to elect a leader. The others can only copy it from a
+ * leader, so a person must decide whose metadata is right.
+ */
 export function refuseLostMajority(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const voters = v.frontends.filter(node => {

@@ -57,13 +57,13 @@ export function removeFrontends(v: ClusterView): PlannerDecision | null {
   return decision?.kind === 'blocked' && unreached !== undefined ? stopFrontend(v, unreached) : decision;
 }
 
-/** A stopped FE still counts for the majority, so it is dropped before any other FE stops. */
+/** Removes leaving FEs that are down. They still count for the majority, so they go before any other FE stops. */
 export function removeDeadFrontends(v: ClusterView): PlannerDecision | null {
   const [first] = v.leavingFrontends.filter(node => registered(node) && isStopped(node));
   return first === undefined ? null : onlyIfWave(dropFrontend(v, first));
 }
 
-/** Keeps only a wave. The later rule for all leaving nodes returns any refusal or wait. */
+/** Returns the decision only if it is a wave. A refusal or a wait comes from the later rule for all leaving nodes. */
 const onlyIfWave = (decision: PlannerDecision | null): PlannerDecision | null =>
   decision?.kind === 'wave' ? decision : null;
 
@@ -176,7 +176,7 @@ function clearFrontend(node: FeNode, reason: string): Operation[] {
 const dropStatement = (node: FeNode): Operation =>
   nodeStatement(node, node.row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower');
 
-/** A dead BE blocks every restart until other BEs have its replicas, so it leaves first. */
+/** Removes leaving BEs that are dead. They go first: they block every restart until other BEs have their replicas. */
 export function removeDeadBackends(v: ClusterView): PlannerDecision | null {
   const dead = v.leavingBackends.filter(isStopped);
   return removeDrained(v, dead) ?? onlyIfWave(drain(v, dead));
@@ -283,7 +283,7 @@ export function replaceLostBackends(v: ClusterView): PlannerDecision | null {
 const dropBackend = (node: BeNode): Operation =>
   nodeStatement(node, isComputeNode(node) ? 'dropComputeNode' : 'dropBackend');
 
-/** Removes containers whose rows somebody dropped by hand. */
+/** Removes the containers of nodes that somebody dropped from the cluster by hand. */
 export function removeLeftoverContainers(v: ClusterView): PlannerDecision | null {
   const left = [...v.leavingFrontends, ...v.leavingBackends].filter(
     node => isSelectedAndReachable(node) && node.row === null && node.container !== null,
@@ -298,7 +298,7 @@ export function removeLeftoverContainers(v: ClusterView): PlannerDecision | null
   );
 }
 
-/** This is the last rule, because a drain may take days and nothing else may wait for it. */
+/** Waits until the leaving BEs are empty. This rule comes last, so that no other step waits days for a drain. */
 export const awaitDrains = (v: ClusterView): PlannerDecision | null =>
   awaitEmptyBackends(
     v,

@@ -40,8 +40,8 @@ const gateToStop = (v: ClusterView, node: BeNode): SafetyGate => ({
 });
 
 /**
- * A container keeps a disk that its machine has unmounted or hidden. Such a BE may still work, but would not start
- * again.
+ * Returns why the BE must not stop; null if it may. A running container keeps a disk that its machine has unmounted or
+ * hidden, so such a BE may still work, but would not start again.
  */
 const whyCannotStop = (v: ClusterView, node: BeNode): string | null =>
   describeUnmountedDisks(node) ?? whyGateFails(gateToStop(v, node), v);
@@ -49,8 +49,8 @@ const whyCannotStop = (v: ClusterView, node: BeNode): string | null =>
 export const STOP_WITHOUT_DATA_TITLE = 'stop a BE that has lost data';
 
 /**
- * Queries fail while such a BE runs, and go to other replicas once it has stopped. So this rule precedes all other
- * steps.
+ * Stops a BE that runs although it has lost data. Queries fail while it runs, and go to other replicas once it has
+ * stopped, so this rule precedes all other steps.
  */
 export function stopBackendWithoutData(v: ClusterView): PlannerDecision | null {
   const node = backendsRunningWithoutData(v).find(one => whyCannotStop(v, one) === null);
@@ -80,7 +80,10 @@ const forget = (node: BeNode): Operation => ({
 const whyDisksAreNeeded = (v: ClusterView, node: BeNode): string | null =>
   whyAnyGateFails(gatesOfOperations([forget(node)]), v);
 
-/** One BE at a time: the next one must not lose the replicas from which the first one is repaired. */
+/**
+ * Lets a BE start without its lost disks. Takes one BE at a time: the next one must not lose the replicas from which
+ * the first one is repaired.
+ */
 export function giveUpLostDisks(v: ClusterView): PlannerDecision | null {
   const node = candidates(v).find(one => whyDisksAreNeeded(v, one) === null);
   if (node === undefined) return null;
@@ -140,7 +143,10 @@ export const lostStorageProblems = (v: ClusterView, nodes: readonly BeNode[]): P
     );
   });
 
-/** Colocated tables have tablet_sched_colocate_be_down_tolerate_time_s, which is 12 hours by default. */
+/**
+ * Returns the advice for a BE that has lost its storage. StarRocks copies the tablets of colocated tables only after
+ * tablet_sched_colocate_be_down_tolerate_time_s, which is 12 hours by default.
+ */
 function lostStorageAdvice({ desired, backends }: ClusterView): string {
   const others = backends.filter(node => !isComputeNode(node)).length - 1;
   const { default_replication_num: replicas, be_awaited_seconds: seconds = BE_AWAITED_SECONDS } = desired;

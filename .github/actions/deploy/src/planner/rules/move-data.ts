@@ -198,7 +198,7 @@ function whyDataCannotMove(
   return { reason: 'a part of it is missing', hint: `For now, ${back} The data can move when the node works again.` };
 }
 
-/** A disk that is not mounted leaves its place to the root disk, so a person must say that the data belongs there. */
+/** Whether the new folder is on the root disk without `root_disk: true`. The intended disk may just be unmounted. */
 const onRootDisk = (
   { root_disk, deploy_dir }: CompiledHost,
   { disks, unmounted = [] }: ObservedMachine,

@@ -72,7 +72,10 @@ const withOtherPorts = (v: ClusterView): Problem[] =>
     );
   });
 
-/** The statement takes an address but no port, so StarRocks might move the BE that should stay. */
+/**
+ * Refuses a new address for only some BEs of a machine. The SQL statement that changes an address takes no port, so
+ * StarRocks might move the BE that should stay.
+ */
 const partlyMovedMachines = (v: ClusterView): Problem[] =>
   movedNodes(v).flatMap(({ node, row }) => {
     const others =
@@ -101,7 +104,10 @@ const unknownFormerAddress = (v: ClusterView): Problem[] =>
     );
   });
 
-/** An FE starts only at the address that its metadata has. */
+/**
+ * Refuses new addresses for followers if there is no leader and the other followers cannot elect one. An FE starts only
+ * at the address in its metadata.
+ */
 function withoutLeader(v: ClusterView): Problem[] {
   if (v.rows !== null) return [];
   const voters = v.frontends.filter(

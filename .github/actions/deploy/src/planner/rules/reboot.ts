@@ -70,7 +70,7 @@ const inMaintenance = (v: ClusterView): Problem[] =>
       ),
     );
 
-/** The run would end before it could start the nodes of that machine again. */
+/** Refuses to reboot the machine that this run executes on: the run would end before it could start the nodes again. */
 function ownMachine(v: ClusterView): Problem[] {
   const all = toReboot(v);
   const others = all.filter(({ machine }) => machine.own !== true).map(({ host }) => host.address);
@@ -98,7 +98,7 @@ function rebootRightsProblems({ host: { address, ssh } }: ReachedMachine): Probl
   ];
 }
 
-/** This tool cannot stop such a node in the normal way, and the reboot would cut it off. */
+/** Refuses to reboot a machine with a node that this tool did not start, and so cannot stop cleanly first. */
 const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Problem[] =>
   [...allFrontends(v), ...allBackends(v)]
     .filter(node => node.host.address === address && node.row !== null && node.container === null && !isNodeDown(node))
@@ -111,7 +111,10 @@ const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Prob
       ),
     );
 
-/** A disk may not be mounted after a reboot. An FE would then copy all metadata to the disk of the system. */
+/**
+ * Refuses to reboot a machine with a node whose data is missing. Its disk may only be unmounted, and an FE would then
+ * copy all metadata to the root disk.
+ */
 const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Problem[] =>
   [
     ...v.frontends.filter(node => needsJoin(node) && node.machine?.fe.state.member !== null && isNodeDown(node)),
@@ -144,8 +147,8 @@ function nextDue(v: ClusterView): ReachedMachine | undefined {
 }
 
 /**
- * Docker does not start containers again that were stopped on purpose. Nodes of the machine that reboots next stay
- * down, unless the cluster has no leader without them.
+ * Starts the nodes of rebooted machines, because Docker does not start containers that were stopped on purpose. Nodes
+ * of the machine that reboots next stay down, unless the cluster has no leader without them.
  */
 function startRebooted(v: ClusterView, title: string, nodes: readonly ClusterNode[]): PlannerDecision | null {
   const next = v.rows === null ? undefined : nextDue(v)?.host;

@@ -224,14 +224,14 @@ function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Problem[] {
 /** Reports only the first clock problem: its sentence names both clocks, and either may be wrong. */
 const clocks: Refusal = (v, chosen) => chosen.flatMap(one => unmetConditions(v, one, [CLOCK_AGREES])).slice(0, 1);
 
-/** Rows that neither cluster.yaml nor its history in git names. */
+/** Refuses to deploy while the cluster has members that neither cluster.yaml nor its history in git names. */
 const unknownMembers: Refusal = v =>
   // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
   (answeredByForeignFe(v) ? [] : undeclaredRows(v)).map(one =>
     planProblem(one.code, machineAddressOfRow(one), one.message, one.hint),
   );
 
-/** The FEs of one cluster share their ports, and the leader asks all of them at its own http_port. */
+/** Refuses a change of the FE ports: all FEs share them, and the leader asks every FE at the leader's http_port. */
 const movedFrontendPorts: Refusal = v => {
   // If a single FE is silent, it has just exited and Docker has not noticed yet.
   const silent = v.frontends.filter(isContainerRunning).every(node => node.answers === false);
@@ -285,7 +285,10 @@ const otherClusterId: Refusal = v => {
     );
 };
 
-/** The start script of an empty BE registers it by the address of cluster.yaml, and the cluster would have it twice. */
+/**
+ * Refuses an empty BE that is registered under another name of its machine. Its start script would register it by the
+ * address in cluster.yaml, and the cluster would have it twice.
+ */
 const emptyByAnotherName: Refusal = v =>
   v.backends.flatMap(({ host, service, machine, row }) => {
     const data = machine?.be[service.name];
@@ -325,7 +328,10 @@ export const withoutBlockedMachines = memoize((v: ClusterView): ClusterView => {
   return buildView({ desired, world, memory, request: { ...request, hosts: new Set(hosts) } });
 });
 
-/** An FE exits if its mode is not that of its metadata, and tables stay where they were created. */
+/**
+ * Refuses a change of where the cluster keeps its data. An FE exits if its run mode differs from that of its metadata,
+ * and tables stay where they were created.
+ */
 function storageMismatchProblems(v: ClusterView): readonly Problem[] {
   const wanted = v.desired.shared_data;
   const founded = v.frontends.find(({ machine }) => machine?.fe.meta === 'whole');

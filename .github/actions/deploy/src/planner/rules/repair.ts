@@ -35,8 +35,8 @@ import {
 } from './rule.ts';
 
 /**
- * Stops `register` and `drop` where a declared node is registered by a name: they know nodes by their addresses, so it
- * would be registered twice, or taken out.
+ * Refuses `register` and `drop` if a declared node is registered under a host name. Both commands match nodes by
+ * address, so they would register that node twice, or drop it.
  */
 export function refuseRenamedNodes(v: ClusterView): PlannerDecision | null {
   const { request } = v;
@@ -48,7 +48,7 @@ export function refuseRenamedNodes(v: ClusterView): PlannerDecision | null {
   return refuseIfAny(problems);
 }
 
-/** Registers BEs that run but have no row. */
+/** Registers BEs that run but are missing from SHOW BACKENDS. */
 export function registerBackends(v: ClusterView): PlannerDecision | null {
   const lost = v.backends.filter(node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node));
   return waveOrNull(
@@ -130,7 +130,7 @@ function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDeci
   });
 }
 
-/** Drops rows that cluster.yaml does not name, one FE at a time, or nothing if a single row is unsafe to drop. */
+/** Drops members that cluster.yaml does not name, FEs one at a time. Drops none if any of them is unsafe to drop. */
 export function dropUndeclaredRows(v: ClusterView): PlannerDecision | null {
   const { rows } = v;
   if (rows === null) return null;

@@ -66,7 +66,10 @@ export function drainBackendsBlockingRestarts(v: ClusterView): PlannerDecision |
   return decision?.kind === 'blocked' ? null : decision;
 }
 
-/** Leaves out a BE whose data must be copied first, unless an outage holds its restart: the copy is useless then. */
+/**
+ * Returns the BEs that are due for a restart. A BE whose data must be copied first is left out, unless its restart
+ * would cause a forbidden outage: copying is useless then.
+ */
 const dueBackends = (v: ClusterView): BeNode[] =>
   v.backends.filter(
     node =>

@@ -153,7 +153,7 @@ export const observedContainerRef = (node: ServiceOnHost) => ({
   expects: node.container?.digest ?? '',
 });
 
-/** Restarts the container without its new definition. */
+/** Restarts the existing container, without applying any change from cluster.yaml. */
 export const restartOperation = (node: ClusterNode): Operation => ({ kind: 'restart', ...observedContainerRef(node) });
 
 export const stopOperation = (node: ServiceOnHost): Operation => ({ kind: 'stop', ...observedContainerRef(node) });
@@ -213,7 +213,10 @@ export function waitOrPostpone(
   return postpone([closedGateProblem(node, reason, what)]);
 }
 
-/** A BE that works and stays blacklisted misses every new write, so no wait makes its tablets healthy. */
+/**
+ * Whether a run or a person keeps a working BE blacklisted. It misses every new write, so waiting cannot make its
+ * tablets healthy.
+ */
 const isKeptOut = (v: ClusterView): boolean =>
   blacklistedBackends(v).some(
     node => isNodeUp(node, v.memory) && blacklistingsOf(v.world, node).some(({ by }) => by !== 'starrocks'),

@@ -69,7 +69,7 @@ function firstUnfailedStep(v: ClusterView, steps: readonly Step[]): PlannerDecis
   return { kind: 'wave', title, steps: [step], optional: true };
 }
 
-/** Uploads what the machine lacks. No node waits for it, so nothing is prepared before this step. */
+/** Uploads the machine's compiled folder unless it is there. No node needs it, so no earlier step has uploaded it. */
 const upload = (host: CompiledHost, machine: ObservedMachine): Operation[] =>
   machine.staged.includes(host.digest) ? [] : [stageOperation(host)];
 

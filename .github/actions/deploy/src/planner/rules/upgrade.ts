@@ -91,11 +91,13 @@ export const isReleaseChangeHeld = memoize(
 
 const changesNow = (v: ClusterView): boolean => versionChange(v) !== null && !isReleaseChangeHeld(v);
 
-/** Whether the node keeps its old definition, because an outage holds its own restart or the release change. */
+/**
+ * Whether the node keeps its old container, because its restart or the release change would cause a forbidden outage.
+ */
 export const keepsOldDefinition = (v: ClusterView, node: ClusterNode): boolean =>
   isReleaseChangeHeld(v) ? versionDiffers(v, node) : nodesHeldByOutage(v).has(node);
 
-/** Postpones the release change of every node while an outage holds it. */
+/** Postpones the release change on every node if it would cause an outage that cluster.yaml does not allow. */
 export const postponeHeldReleaseChange: Rule = v => {
   if (!isReleaseChangeHeld(v)) return null;
   const outage = [...nodesHeldByOutage(v)].find(([node]) => versionDiffers(v, node))?.[1];
@@ -267,7 +269,7 @@ const BALANCING_OFF = {
 const goesBackASeries = (v: ClusterView): boolean =>
   releasesOf(v, v.frontends).some(release => isNewer(v, release) && seriesOf(release) !== seriesOf(v.desired.version));
 
-/** The settings from before the release change; null if none are saved. */
+/** Returns the tablet balancing settings from before the release change; null if none are saved. */
 const savedSwitches = (v: ClusterView): UpgradeSwitches | null =>
   v.frontends.map(node => node.machine?.fe.state.switches ?? null).find(one => one !== null) ?? null;
 
@@ -276,7 +278,7 @@ const readsNewer = (node: FeNode): boolean => node.machine?.fe.state.reads_newer
 /** Whether tablet balancing may still be off on an FE. */
 export const isBalancingSuspended = (v: ClusterView): boolean => savedSwitches(v) !== null;
 
-/** Saves the settings on the machines of all FEs, so that a later run can restore them if this one is killed. */
+/** Saves the tablet balancing settings on all FE machines, so that a later run can restore them after a killed one. */
 export const saveUpgradeSwitches: Rule = v => {
   if (!changesNow(v)) return null;
   const back = goesBackASeries(v);
@@ -327,7 +329,10 @@ export const suspendBalancing: Rule = v => {
   return switchTo(v, 'hold', wanted, healing ? 'allow tablet repair' : 'switch tablet balancing and cloning off');
 };
 
-/** A newer FE may lead until the last FE has gone back, so older ones must skip unknown journal entries. */
+/**
+ * Returns the settings for the time of a release change. In a downgrade, a newer FE may lead until the last FE has gone
+ * back, so older FEs must skip unknown journal entries.
+ */
 const whileReleasesDiffer = (v: ClusterView, before: UpgradeSwitches): UpgradeSwitches =>
   goesBackASeries(v) || v.frontends.some(readsNewer)
     ? { ...before, metadata_ignore_unknown_operation_type: 'true' }
@@ -344,7 +349,10 @@ function switchTo(
   return waveOrNull(title, [machineStep(null, action, title, operations)]);
 }
 
-/** A running FE that does not report its settings may still have balancing off. A stopped FE forgets them by itself. */
+/**
+ * Whether the FE has its earlier balancing settings back. A running FE that does not report them may still have
+ * balancing off; a stopped FE has forgotten the override.
+ */
 const isAsBefore = (v: ClusterView, node: FeNode, before: UpgradeSwitches): boolean => {
   const now = v.world.switches[node.host.address];
   return now === undefined ? !isContainerRunning(node) : sameSwitches(now, before);
@@ -371,8 +379,8 @@ export const restoreBalancing: Rule = v => {
 export const restoreBalancingAfterReleaseChange: Rule = v => (changesNow(v) ? null : restoreBalancing(v));
 
 /**
- * A newer release that cannot replay the journal starts from this image. The image is written before any node changes
- * its release, so that unwritable metadata stops the deploy while nothing has changed.
+ * Has the leader write a metadata image, from which a newer release starts if it cannot replay the journal. This
+ * happens before any node changes its release, so that unwritable metadata stops the deploy while nothing has changed.
  */
 export const createImageBeforeReleaseChange: Rule = v => {
   const changing = pending(v, v.frontends);
@@ -381,7 +389,10 @@ export const createImageBeforeReleaseChange: Rule = v => {
     : imageOn(v, changing, 'before', 'before the first node changes its release');
 };
 
-/** A new image replaces the journal entries of the newer release, so that older FEs no longer have to skip them. */
+/**
+ * Has the leader write a metadata image after a downgrade. The image replaces the journal entries of the newer release,
+ * so that older FEs no longer have to skip them.
+ */
 export const createImageAfterDowngrade: Rule = v =>
   versionChange(v) === null && v.frontends.some(readsNewer)
     ? imageOn(v, v.frontends, 'after', 'every FE is back at the older release')
@@ -418,5 +429,8 @@ function imageOn(
   return storage.length === 0 || v.memory.spared?.includes(second.reason) ? null : { ...second, optional: true };
 }
 
-/** FEs write this image within a minute, but only if something has changed since the one before. */
+/**
+ * Seconds to wait for the metadata image about object storage. FEs write it within a minute, but only if something has
+ * changed since the previous one.
+ */
 const STORAGE_IMAGE_SECONDS = 90;

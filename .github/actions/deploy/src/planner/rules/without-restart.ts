@@ -106,7 +106,10 @@ export function refreshableFiles(v: ClusterView, host: CompiledHost, machine: Ob
   return stale.filter(path => paths.has(path));
 }
 
-/** An FE that loses its metadata needs this list to find the others while the founding host is down. */
+/**
+ * Saves the list of FEs on each FE's machine. An FE that loses its metadata needs this list to find the others while
+ * the founding host is down.
+ */
 export function savePeerLists(v: ClusterView): PlannerDecision | null {
   const steps = v.frontends.filter(isSelectedAndReachable).flatMap((node): Step[] => {
     const peers = peerFrontendsFor(v, node.host.address);
@@ -121,7 +124,10 @@ export function savePeerLists(v: ClusterView): PlannerDecision | null {
   return waveOrNull('save the list of FEs', steps);
 }
 
-/** An FE that left must be removed from the list, because another cluster may answer at its address one day. */
+/**
+ * Returns the FEs that the machine's saved list lacks, and the listed ones that have left the cluster. The latter must
+ * be removed, because another cluster may answer at their addresses one day.
+ */
 export function peerListDifference(
   v: ClusterView,
   { machine }: ClusterNode,

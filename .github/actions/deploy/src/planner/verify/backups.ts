@@ -8,7 +8,10 @@ export interface ObservedBackup {
   readonly proven: boolean;
 }
 
-/** Tells how old the last backup and the last proven one are. @param all the newest first */
+/**
+ * Describes the age of the last backup, and of the last one that passed a test restore.
+ * @param all the newest first
+ */
 export function describeBackupAge(all: readonly ObservedBackup[], now: Date): string {
   const [last] = all;
   if (last === undefined) return 'There is no whole backup of this cluster.';
@@ -19,7 +22,8 @@ export function describeBackupAge(all: readonly ObservedBackup[], now: Date): st
 }
 
 /**
- * Returns a warning if the last backup is overdue, and one if the last proven backup is. @param all the newest first
+ * Returns a warning if the last backup is overdue, and one if the last backup that passed a test restore is.
+ * @param all the newest first
  */
 export function lateBackupDeviations(
   { every, prove }: BackupSettings,
@@ -42,7 +46,7 @@ export function lateBackupDeviations(
     ...(isLate(last, every)
       ? [late('no-new-backup', `a backup every ${every}`, from(last), '`npm run backup` makes one.')]
       : []),
-    // Without a backup, there is nothing to prove.
+    // Without a backup, no test restore can be overdue.
     ...(last !== undefined && isLate(proven, prove)
       ? [late('no-proven-backup', `a proven backup every ${prove}`, from(proven), PROVE)]
       : []),
@@ -55,7 +59,7 @@ const PROVE = '`npm run backup -- --prove` brings a part of the last one back, a
 const from = (one: ObservedBackup | undefined): string =>
   one === undefined ? 'none' : `the last one from ${one.begun.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
-/** @param flaw a clause: `lacks sales` */
+/** Returns the warning that the newest backup is incomplete. @param flaw a clause: `lacks sales` */
 export const flawedBackupDeviation = (name: string, flaw: string): Deviation => ({
   kind: 'no-new-backup',
   severity: 'warning',
@@ -65,7 +69,7 @@ export const flawedBackupDeviation = (name: string, flaw: string): Deviation => 
   hint: 'It does not count. `npm run backup` makes another one.',
 });
 
-/** @param why a sentence */
+/** Returns the warning that the bucket with the backups could not be read. @param why a sentence */
 export const unreadBucketDeviation = (
   { every }: Pick<BackupSettings, 'every'>,
   why: string,

@@ -116,7 +116,10 @@ const START_HINT =
 const RESUME_REBOOT_HINT =
   'A deploy starts it. `npm run repair -- reboot` does too, and goes on with the machines that are left.';
 
-/** Docker restarts a container that exits on its own, so a container that stays stopped was stopped on purpose. */
+/**
+ * Adds to a deviation that the node was stopped on purpose, if its container has exited. Docker would have restarted a
+ * container that exited on its own.
+ */
 const stoppedOnPurpose =
   ({ hosts }: World) =>
   (one: Deviation): Deviation => {
@@ -159,7 +162,7 @@ function clusterAsWhole(v: ClusterView, rows: ClusterRows): Deviation[] {
   return found;
 }
 
-/** An interrupted release change leaves tablet balancing off until a later run restores it. */
+/** Reports tablet balancing that an interrupted release change has left off. A later run restores it. */
 function balanceHeld(desired: ClusterJson, after: World): Deviation[] {
   const noted = desired.hosts.filter(({ address }) => machineAt(after.hosts, address)?.fe.state.switches != null);
   if (noted.length === 0) return [];
@@ -178,7 +181,10 @@ function wrongClocks({ desired, machines }: ClusterView): Deviation[] {
   });
 }
 
-/** `disks_lost` is meant for one loss: the next empty disk may only be unmounted, and would be given up too. */
+/**
+ * Warns if `disks_lost` is still set although all storage has data. The next empty disk may only be unmounted, and
+ * would be given up too.
+ */
 function disksLostSet(host: CompiledHost, after: World): Deviation[] {
   const machine = after.hosts[host.address];
   if (host.disks_lost !== true || machine?.known !== true) return [];
@@ -188,7 +194,10 @@ function disksLostSet(host: CompiledHost, after: World): Deviation[] {
   return [finding('disks-lost-set', host.address, 'no lost disk', found, hint, 'warning')];
 }
 
-/** An FE with empty metadata and no helper founds a second cluster, which looks healthy on its own port (seen). */
+/**
+ * Reports nodes with the id of another cluster. An FE with empty metadata and no helper founds a second cluster, which
+ * looks healthy on its own port (seen on a real FE).
+ */
 function identities(desired: ClusterJson, after: World, rows: ClusterRows): Deviation[] {
   const ids = new Set(rows.frontends.map(row => row.cluster_id));
   const id = [...ids].join(', ');
@@ -217,7 +226,10 @@ function wrongVersion(node: string, desired: ClusterJson, version: string | null
   return [finding('wrong-version', node, desired.version, version, hint)];
 }
 
-/** A deploy compares only the digest in the container's label, so it misses an image that somebody changed by hand. */
+/**
+ * Reports containers whose image somebody changed by hand. A deploy misses that, because it compares only the digest in
+ * the container's label.
+ */
 function otherImages(host: CompiledHost, after: World): Deviation[] {
   const { address } = host;
   const machine = after.hosts[address];
@@ -330,7 +342,10 @@ function decommissioned(node: string, row: BackendRow): Deviation[] {
   return [finding('decommissioned', node, 'in service', found, hint)];
 }
 
-/** Alive stays true for about 20 s after a node dies, so only its own answer shows that it runs (seen on a real FE). */
+/**
+ * Reports nodes that do not answer a direct request. The Alive column cannot show that: it stays true for about 20 s
+ * after a node dies (seen on a real FE).
+ */
 function silent(host: CompiledHost, after: World): Deviation[] {
   if (host.maintenance) return [];
   const services = nodeServicesOf(host);

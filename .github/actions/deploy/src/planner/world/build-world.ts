@@ -107,7 +107,7 @@ export const updateFeData = (machine: ObservedMachine, change: (fe: FeData) => F
   fe: change(machine.fe),
 });
 
-/** Changes the rows of the leader. Without a leader, the world stays as it is. */
+/** Changes what the leader shows in SHOW FRONTENDS and SHOW BACKENDS. Without a leader, the world stays as it is. */
 export function updateRows(world: World, change: (rows: ClusterRows) => Partial<ClusterRows>): World {
   if (!world.cluster.known) return world;
   const { value } = world.cluster;

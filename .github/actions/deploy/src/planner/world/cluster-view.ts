@@ -40,7 +40,7 @@ export const selectsHost = ({ hosts }: RunRequest, address: string): boolean => 
 export const selectsService = ({ service }: RunRequest, name: ServiceName | null): boolean =>
   service === null || service === name;
 
-/** The facts that a run remembers about its own steps, because the rows look the same during a whole restart. */
+/** The facts that a run remembers about its own steps, because the leader shows a node alive throughout a restart. */
 export interface RunMemory {
   /** By node key: the start time in the node's row right before this run started the node. */
   readonly started: Readonly<Record<string, { readonly start_time: string | null }>>;
@@ -339,7 +339,10 @@ export function isNodeUp(node: ClusterNode, memory: RunMemory): boolean {
   return (start !== null && start > before.start_time) || heardAgain(node, row);
 }
 
-/** A BE whose clock was set back keeps its old start time until the clock catches up (ComputeNode.handleHbResponse). */
+/**
+ * Whether the leader has had a heartbeat since the container started. The reported start time cannot always show that:
+ * a BE whose clock was set back keeps its old one until the clock catches up (ComputeNode.handleHbResponse).
+ */
 const heardAgain = ({ container, machine, leader }: ClusterNode, row: FrontendRow | BackendRow): boolean =>
   container !== null &&
   machine !== null &&
@@ -358,7 +361,8 @@ export function lostFolders({ machine, service }: ClusterNode): readonly string[
 export const hasLostData = (node: ClusterNode): boolean => lostFolders(node).length > 0;
 
 /**
- * A running BE does not notice an emptied folder: it stays alive, and queries that read there fail (seen on a real BE).
+ * Whether the BE still answers although it has lost data. A running BE does not notice an emptied folder: it stays
+ * alive, and queries that read there fail (seen on a real BE).
  */
 export const runsWithoutData = (node: ClusterNode): boolean => node.answers === true && hasLostData(node);
 

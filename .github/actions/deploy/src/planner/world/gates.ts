@@ -240,7 +240,10 @@ function othersHealthy(v: ClusterView, { nodes: keys }: Nodes): string | null {
   return sick === undefined ? null : `${sick.key} is not healthy`;
 }
 
-/** An FE counts as a voter until its row is gone, so a majority that includes it must write the drop to the journal. */
+/**
+ * Returns how many followers must be up to drop one. The leaving FE counts as a voter until the drop is in the journal,
+ * so this is a majority of all voters, including that FE.
+ */
 export const votesNeededForDrop = (v: ClusterView): number => majority(voterRows(v).length);
 
 function frontendGone(v: ClusterView, { node: key }: OneNode): string | null {

@@ -34,7 +34,10 @@ export function leaderTransferOperations(v: ClusterView, node: FeNode): readonly
   return next === undefined ? [] : [nodeStatement(next, 'transferLeader')];
 }
 
-/** Checks the running release, not the declared one. The row may be older than the container, so both must agree. */
+/**
+ * Whether the node runs this release or a later one. The release that the leader shows may be outdated, so the
+ * container's image tag must agree.
+ */
 export function runsReleaseAtLeast(node: ClusterNode, lowest: string): boolean {
   const { told, tagged } = observedReleases(node);
   const releases = [told, tagged].filter(release => release !== null);

@@ -11,7 +11,10 @@ interface Beat {
 /** The leader sends a heartbeat every 5 s and marks a node dead after about 20 s: two missed ones and a margin. */
 const MISSED_HEARTBEATS_MS = 12_000;
 
-/** Ignores dead rows: after the leader's clock was set back, their last heartbeat may lie in the future. */
+/**
+ * Returns the time of the newest heartbeat among live nodes. Ignores dead ones: after the leader's clock was set back,
+ * their last heartbeat may lie in the future.
+ */
 export const newestHeartbeat = memoize((rows: readonly Beat[]): string | null => {
   let newest: string | null = null;
   for (const { alive, last_heartbeat } of rows) {

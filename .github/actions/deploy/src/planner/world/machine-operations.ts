@@ -403,7 +403,7 @@ function withCopies(
   return { ...machine, copies: [...copies.filter(one => made.every(({ path }) => path !== one.path)), ...made] };
 }
 
-/** A node that runs again writes new data, which no copy has. */
+/** Marks complete data copies as outdated, because a node that runs again writes new data. */
 const withOlderCopies = (machine: ObservedMachine): ObservedMachine =>
   machine.copies === undefined
     ? machine

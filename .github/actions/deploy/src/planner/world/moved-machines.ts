@@ -122,6 +122,9 @@ export function possibleFormerRows(v: ClusterView, node: BeNode): readonly Backe
   );
 }
 
-/** False for compute nodes and on object storage: they have no data to lose, and StarRocks changes no address there. */
+/**
+ * Whether the BE has tablets that must survive a change of address. False for compute nodes and on object storage:
+ * there is no data to lose, and StarRocks changes no address there.
+ */
 export const hasTabletsToKeep = (v: ClusterView, node: BeNode): boolean =>
   !isComputeNode(node) && v.desired.shared_data === undefined && dataFitsCluster(v, node);

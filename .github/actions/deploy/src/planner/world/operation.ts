@@ -71,7 +71,8 @@ export function afterOperation(operation: Operation, desired: ClusterJson, world
     key => stopped !== null && key === nodeKey(stopped.host, stopped.service),
   );
   if (stopped?.service !== 'starrocks-fe') return changed;
-  // An FE keeps both in memory only: after a restart, it has the values of its fe.conf, and an empty blacklist.
+  // An FE keeps changed settings and its blacklist in memory only: after a restart, it has the values of its fe.conf,
+  // and an empty blacklist.
   const { [stopped.host]: _, ...switches } = changed.switches;
   const { [stopped.host]: __, ...blacklists } = changed.blacklists ?? {};
   return { ...changed, switches, ...(changed.blacklists !== undefined && { blacklists }) };

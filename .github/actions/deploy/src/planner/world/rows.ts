@@ -9,7 +9,7 @@ export const nodeKindOfRow = (row: FrontendRow | BackendRow): string =>
 export const rowEndpoint = (row: FrontendRow | BackendRow): string =>
   hostPort(row.host, 'edit_log_port' in row ? row.edit_log_port : row.heartbeat_port);
 
-/** A follower that never joined does not count for the majority (seen on a real FE). */
+/** Whether the FE counts for the majority. A follower that never joined does not (seen on a real FE). */
 export const isVoter = ({ role, last_heartbeat }: FrontendRow): boolean =>
   role !== 'OBSERVER' && last_heartbeat !== null;
 

@@ -13,7 +13,7 @@ export const unknown = (reason: string): Known<never> => ({
 export interface World {
   /** By address. A host in maintenance or without an answer is unknown. */
   readonly hosts: Readonly<Record<string, Known<ObservedMachine>>>;
-  /** Rows of the leader; unknown while no leader answers. */
+  /** The cluster's members as the leader shows them; unknown while no leader answers. */
   readonly cluster: Known<ClusterRows>;
   /**
    * Hosts with services that cluster.yaml no longer declares, but that the cluster or the machine still has. The
@@ -43,7 +43,7 @@ export interface World {
   readonly one_way?: readonly string[];
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
   readonly answers: Readonly<Record<string, Known<boolean>>>;
-  /** By address of an FE that answers. Observed only until the settings are restored after a release change. */
+  /** The balancing settings of each FE that answers, by address. Observed only until a release change restores them. */
   readonly switches: Readonly<Record<string, UpgradeSwitches>>;
   /** By address of an FE that answers: the BEs and compute nodes that it does not use. Absent if they were not read. */
   readonly blacklists?: Readonly<Record<string, Known<readonly BlacklistEntry[]>>>;

@@ -212,7 +212,7 @@ function rateLimitWaitSeconds({ status, headers, said }: RefusedResponse, now: n
   if (after !== null) return Math.max(1, after);
   if (headers['x-ratelimit-remaining'] === '0') {
     const reset = integerHeader(headers['x-ratelimit-reset']);
-    // Add a second, because the limit ends with that second, not before it.
+    // Wait one extra second, because the rate limit still applies during the second that the reset time names.
     return reset === null ? DEFAULT_WAIT_SECONDS : Math.max(1, Math.ceil(reset - now / 1000) + 1);
   }
   return status === 429 || /rate limit/i.test(said) ? DEFAULT_WAIT_SECONDS : null;

@@ -20,8 +20,8 @@ export interface IssueText {
 export type IssueSyncResult = 'opened' | 'updated' | 'unchanged' | 'reopened' | 'closed' | 'none';
 
 /**
- * Finds the issue quickly among thousands. It may be absent: a token may not be allowed to set labels, and a person may
- * remove it.
+ * The label by which the drift issue is found quickly among thousands. The issue may lack it, because a token may not
+ * be allowed to set labels, and a person may remove it.
  */
 const LABEL = 'starrocks-drift';
 /** The account of workflow tokens, which cannot look up their own account. */

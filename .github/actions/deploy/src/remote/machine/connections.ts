@@ -22,8 +22,8 @@ interface Options {
 const OUTPUT_BYTES = 16 * 2 ** 20;
 
 /**
- * The machines of a run as SSH reaches them. A lost connection is replaced only after `disconnect`, because the run's
- * lock on that machine has ended with it.
+ * The SSH connections of one run to its machines. A lost connection is not reopened until `disconnect` is called,
+ * because the run's lock on that machine ended with the connection.
  */
 export class Connections {
   readonly #options: Options;
@@ -89,12 +89,12 @@ export class Connections {
     throw this.unreached.get(address) ?? unreachable(address);
   }
 
-  /** Returns the access to StarRocks through this machine; undefined if the machine was not reached. */
+  /** Returns the route to StarRocks through this machine's SSH connection; undefined if the machine was not reached. */
   ask(address: string): MachineRoute | undefined {
     return this.#pool.get(address) === undefined ? undefined : this.wayTo(address);
   }
 
-  /** Like `ask`, but always returns an access, which throws when used if the machine was not reached. */
+  /** Like `ask`, but always returns a route. If the machine was not reached, the route throws when it is used. */
   wayTo(address: string): MachineRoute {
     const forward: MachineRoute['forward'] = async (host, port) => {
       try {

@@ -26,7 +26,7 @@ export function parseDockerStatus(
   return known({ engine, compose });
 }
 
-/** docker's own messages contain sockets and URLs, so three causes get a short text instead. */
+/** Shortens docker's error message for three common causes, whose original texts are full of sockets and URLs. */
 function dockerComplaint(said: string): string {
   if (/permission denied/i.test(said)) return 'the SSH user may not use it (permission denied on its socket)';
   if (/cannot connect to the docker daemon|is the docker daemon running/i.test(said)) return 'its daemon does not run';
@@ -86,8 +86,9 @@ export const parseAdoptedContainers = (text: string, cluster: string): Map<strin
   );
 
 /**
- * A line `<service> <label> <digest>` of state/live: the container with this label has accepted live settings, and now
- * counts as having this digest. The same line in state/declined means that it has not accepted them.
+ * A line `<service> <label> <digest>` of the file state/live. It records that the container whose digest label is
+ * `label` has accepted new settings without a restart, and so counts as having the configuration `digest`. The same
+ * line in state/declined records that the container refused the settings.
  */
 export interface LiveDigestRecord {
   readonly service: string;
@@ -102,7 +103,10 @@ export const parseLiveDigestRecords = (text: string): LiveDigestRecord[] =>
     return service === '' ? [] : [{ service, label, digest }];
   });
 
-/** Reads the settings of one process from lines `<service> <started at> <name>,<name>` of state/changing. */
+/**
+ * Returns the names of the settings that a run began to change in this process. The file state/changing lists them in
+ * lines `<service> <started at> <name>,<name>`.
+ */
 const changingIn = (text: string, process: string): readonly string[] =>
   text
     .split('\n')

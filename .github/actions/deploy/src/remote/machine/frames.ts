@@ -18,7 +18,7 @@ const PING_MS = 10_000;
 /** How long the shell gets to exit and release the lock. */
 const RELEASE_MS = 5_000;
 const STDERR_WAIT_MS = 500;
-/** Arguments that fit into the header save the shell a second read. */
+/** The size of a request's header. Arguments that fit into it are sent there, which saves the shell a second read. */
 const HEADER_BYTES = 2048;
 const ANSWER_HEADER_BYTES = 64;
 const NEWLINE = 10;
@@ -29,7 +29,7 @@ function frame({ op, words, payload = Buffer.alloc(0) }: SessionRequest): Buffer
   const first = `${op} ${block.length} ${payload.length}\n`;
   const fits = first.length + block.length < HEADER_BYTES;
   const header = `${first}${fits ? block : ''}`.padEnd(HEADER_BYTES - 1);
-  // Without the full stop, the shell's command substitution would drop newlines at the end.
+  // End the header with a dot, because the shell's command substitution would otherwise drop its trailing newlines.
   return Buffer.concat([Buffer.from(`${header}.${fits ? '' : block}`), payload]);
 }
 
@@ -111,7 +111,7 @@ export class FrameChannel {
     this.#stream.destroy();
   }
 
-  /** Times only the first request, because the machine answers them one by one. */
+  /** Starts the timeout of the oldest pending request only, because the machine answers requests one by one. */
   #watch(): void {
     clearTimeout(this.#timer);
     const [first] = this.#waiting;

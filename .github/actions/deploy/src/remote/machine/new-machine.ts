@@ -14,7 +14,7 @@ const SCRIPT = `echo "uid $(id -u)"
 sudo -n true 2>/dev/null && echo sudo
 echo "disks $(${LIST_DISKS_COMMAND})"`;
 
-/** Changes nothing on the machine. */
+/** The read-only shell command that prints the facts of a new machine: user id, sudo rights and free disk space. */
 export const newMachineCommand = `sh -c ${shellQuote(SCRIPT)}`;
 
 /** @returns null if the command did not run, as when a login shell only prints which user to log in as */

@@ -28,7 +28,10 @@ const foldersFor = (folders: readonly { readonly use: string; readonly host: str
 export const stateFolder = (host: CompiledHost, name: ServiceName): string =>
   `${host.deploy_dir}/state/${name.replace('starrocks-', '')}`;
 
-/** The folder is next to where an FE's metadata would be (`feMountSources` in the compiler). */
+/**
+ * Returns the folder for the second copy of the FE state files on a machine without an FE. It is next to where an FE's
+ * metadata would be (`feMountSources` in the compiler).
+ */
 const stateCopyWithoutFe = ({ deploy_dir, fe_meta }: CompiledHost): string =>
   fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`;
 
@@ -124,7 +127,8 @@ export function parseObservation(
     proven: inspected.some(({ container }) => !container.started_at.startsWith('0')),
   });
   const confs = new Map(all('conf').map(parseConfFact));
-  // A hand-made container may have the name of our service: its ports then count as the service's, not as a stranger's.
+  // Map processes to our services. A hand-made container with the name of one of our services counts as that service,
+  // so its ports are not reported as taken by another program.
   const pids = new Map(
     inspected.flatMap(({ pid, id, cluster: name, container, hand }) => {
       const service = name === cluster.cluster ? container.service : name === '' ? hand?.service : undefined;
@@ -202,13 +206,13 @@ const NEWLINE = 10;
 
 const SEEN = '\nseen\n';
 
-/** Takes the last match, because a login shell may print a similar line before the answer. */
+/** Decodes the last `seen <base64>` line of the output, because a login shell may print a similar line before it. */
 function decodeAnswer(stdout: string): Buffer {
   const [, base64 = ''] = [...stdout.matchAll(/^seen ([A-Za-z0-9+/]+={0,2})$/gm)].at(-1) ?? [];
   return Buffer.from(base64, 'base64');
 }
 
-/** Stops at the first fact that is cut off. */
+/** Splits the output of observe.sh into named facts. Stops at the first fact that is cut off. */
 function factsOf(stdout: string | Buffer): { name: string; text: string }[] {
   const bytes = typeof stdout === 'string' ? decodeAnswer(stdout) : stdout.subarray(stdout.indexOf(SEEN) + SEEN.length);
   const facts: { name: string; text: string }[] = [];
@@ -223,7 +227,7 @@ function factsOf(stdout: string | Buffer): { name: string; text: string }[] {
   return facts;
 }
 
-/** Accepts any JSON, because another version or a person may have written the file. */
+/** Parses state/deployed.json leniently, because another version of this program or a person may have written it. */
 function markerOf(text: string | null): DeployMarker | null {
   const found = parseJsonOrNull<Record<string, unknown>>(text);
   if (found === null || typeof found !== 'object') return null;
@@ -252,9 +256,10 @@ const splitNamedFact = (text: string): [string, string] => {
 };
 
 /**
- * While a container keeps an older definition, docker-compose.yml holds that definition (definitions.sh). This reports
- * such a file with the hash of the compiled file that it replaces.
- * @param definitions the SHA-256 of that file, of the compiled file, and of .env
+ * Returns the file hashes with that of the compiled docker-compose.yml in place of the one on disk, if definitions.sh
+ * wrote that file. The script does so while a container still runs with an older Compose definition, and its file must
+ * not count as a difference.
+ * @param definitions the SHA-256 of the file that definitions.sh wrote, of the compiled file, and of .env
  */
 function asCompiled(files: Record<string, string>, definitions: string): Record<string, string> {
   const [kept, compiled] = definitions.match(/^[0-9a-f]{64}/gm) ?? [];
@@ -280,7 +285,7 @@ const lockOf = (text: string): LockOwner => ({
 });
 
 interface ObserveOutput {
-  /** A session sends bytes; a single command prints base64 text. */
+  /** The output of observe.sh: raw bytes from an open session, or base64 text from a single SSH command. */
   readonly stdout: string | Buffer;
   readonly stderr: string;
   readonly code: number | null;
@@ -295,7 +300,7 @@ const unreadableClockError = ({ address }: CompiledHost, said: string): DeployEr
     hint: 'Install coreutils on that machine, or check which other `date` comes first in its PATH.',
   });
 
-/** csh and tcsh do not understand a script between quotes; their error depends on the word at which they stop. */
+/** Matches the errors of a csh or tcsh login shell, which cannot parse our quoted script and may fail at any word. */
 const CSH =
   /endif not found|Unmatched ['"]|Missing }|Badly placed|Event not found|Undefined variable|Illegal variable/i;
 

@@ -30,7 +30,7 @@ export function parseListeners(
 
 export const foreignProcesses = (chains: string, pids: ReadonlyMap<string, string>): string[] =>
   groupLines(chains, 3).flatMap(([ancestors = '', cgroup = '', name = '']) => {
-    // The list of containers already reports every process in a container.
+    // Skip processes of our services, and all processes in containers: the list of containers reports those.
     if (serviceOfProcess(ancestors, cgroup, pids) !== null || containerIdsInCgroups(cgroup).length > 0 || name === '')
       return [];
     return [`the process ${name} (${ancestors.split(' ')[0]})`];
@@ -49,7 +49,11 @@ function serviceOfProcess(ancestors: string, cgroup: string, pids: ReadonlyMap<s
   return null;
 }
 
-/** Sandbox hosts on 127.0.0.x use the same ports of one machine, so a loopback host counts only its own address. */
+/**
+ * Whether a socket that listens on this local address (in hex, from /proc/net/tcp) takes the port from the host. Always
+ * true, except for a host on 127.x.x.x: such test hosts share one machine, so only a socket on the host's own address
+ * or on all addresses counts.
+ */
 export function listenerBlocksAddress(hexadecimal: string, address: string): boolean {
   if (!address.startsWith('127.') || /^0+$/.test(hexadecimal)) return true;
   const own = address.split('.').map(part => Number(part).toString(16).padStart(2, '0').toUpperCase());

@@ -34,7 +34,7 @@ export interface DeployContext {
 
 /** The timeout for the user's command before a reboot, such as an upgrade of all packages. */
 export const USER_COMMAND_SECONDS = 1800;
-/** StarRocks itself ends an FE 60 s after the beginning of its graceful exit (max_graceful_exit_time_second). */
+/** How long to wait for an FE to exit gracefully. StarRocks ends it after 60 s (max_graceful_exit_time_second). */
 const GRACEFUL_EXIT_SECONDS = 90;
 
 /**
@@ -48,7 +48,8 @@ export const movesData = ({ kind }: SessionOperation): boolean =>
   kind === 'copyData' || kind === 'moveData' || kind === 'leaveData';
 
 /**
- * How long a BE may be down: it needs time to start, and must be back before StarRocks copies its tablets elsewhere.
+ * Returns how long a BE may stay stopped: 70 % of the time after which StarRocks copies its tablets to other BEs. The
+ * rest is left for the BE to start.
  */
 const downSeconds = ({ be_awaited_seconds: awaited = BE_AWAITED_SECONDS }: ClusterJson): number =>
   Math.round(awaited * 0.7);
@@ -204,7 +205,7 @@ export function dockerLoginConfig(
   return Buffer.from(JSON.stringify({ auths: { [name]: { auth } } }));
 }
 
-/** The files that move into place with the service. */
+/** Returns the paths of the files that are installed with this service: its own, and those shared by all services. */
 const pathsOf = ({ files }: CompiledHost, service: ServiceName): string[] =>
   files.filter(file => file.service === null || file.service === service).map(file => file.path);
 
@@ -224,7 +225,10 @@ function dataMounts(host: CompiledHost, name: ServiceName): string[] {
   ];
 }
 
-/** Returns the folders for the second copy of the FE list. Without an FE, they are next to the data of the BEs. */
+/**
+ * Returns the folders in which a machine keeps a second copy of its list of the cluster's FEs. They are next to its
+ * FE's metadata, or next to its BEs' data if it has no FE.
+ */
 const copiesOf = ({ fe, be }: CompiledHost): string[] =>
   (fe === null ? be : [fe]).flatMap(({ folders }) =>
     folders.filter(folder => folder.use === 'state-copy').map(folder => folder.host),

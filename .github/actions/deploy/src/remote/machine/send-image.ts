@@ -15,7 +15,7 @@ interface Target {
 
 const LAYERS = '{{json .RootFS.Layers}}';
 const PLATFORM = '{{.Server.Os}}/{{.Server.Arch}}';
-/** Each transfer reads gigabytes from the runner's disk. */
+/** The number of images that are sent at the same time. It is low, because each reads gigabytes from the local disk. */
 const AT_ONCE = 4;
 
 /** Sends images of this runner to machines that reach no registry. */
@@ -64,7 +64,7 @@ async function load({ image, save }: LocalImage, target: Target): Promise<void> 
   stderr.on('data', (chunk: Buffer) => {
     said = `${said}${chunk}`.slice(-2000);
   });
-  // The channel stays open until its output is read.
+  // Discard the output, because the SSH channel does not close until its output has been read.
   stream.resume();
   const code = new Promise<number | null>(resolve => {
     stream.on('exit', resolve);

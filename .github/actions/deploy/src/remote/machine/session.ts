@@ -60,11 +60,14 @@ export interface MachineSession {
 const PARTS = [filesScript, definitionsScript, containersScript, sessionScript];
 /** The functions of all operations, including those sent on demand, followed by the loop that calls them. */
 export const FULL_SESSION_SOURCE = `${moveDataScript}${notesScript}${rebootScript}${PARTS.join('')}`;
-/** unlock.sh recognises a session by the first line. */
+/** The script that a session starts with. unlock.sh recognises a session's process by the first line. */
 export const SESSION_SCRIPT = `# session.sh NONCE\n${minifyScript(PARTS.join(''))}`;
 
 const SILENCE_SECONDS = 60;
-/** Longer than any graceful stop: Compose waits for the container's grace period, and docker has its own limits. */
+/**
+ * The timeout of one operation. It exceeds any graceful stop, in which Compose waits for the container's grace period
+ * and docker has its own limits.
+ */
 const OPERATION_SECONDS = 900;
 
 /**
@@ -145,7 +148,8 @@ export async function openMachineSession(
     },
     runAndObserve: async (operation, told) => {
       const done = begin(await sessionRequestFor(operation, host, context), operation, told);
-      // A copy takes many requests, and the observation would run between two of them.
+      // Let a move of data folders finish first: it takes many requests, and the observation would run between two of
+      // them.
       if (movesData(operation)) await done;
       const seen = observe().catch(() => null);
       await done;

@@ -7,14 +7,17 @@ import type { SessionOperation } from './requests.ts';
 import { ImageSender } from './send-image.ts';
 import { type MachineSession, type MachineSessionContext, openMachineSession } from './session.ts';
 
-/** An FE prints 100 lines of its log4j configuration at each start, and the errors may be some starts ago. */
+/** How many log lines to fetch. An FE prints 100 lines at each start, and the error may be several starts back. */
 const LOG_LINES = 1000;
 
-/** Large servers check their memory for minutes before they boot. */
+/** How long to wait for a reboot. Large servers check their memory for minutes before they boot. */
 const REBOOT_MS = 1_200_000;
 const REBOOT_POLL_MS = 2000;
 
-/** Other machines of the same wave may take minutes, and an older observation would be out of date by then. */
+/**
+ * How long the observation from the end of an operation may be reused. After that, the machine is observed again,
+ * because it may have changed while other machines took minutes for their steps.
+ */
 const FRESH_MS = 1000;
 
 /** The state of a machine right after the operation that was started last on it. */

@@ -48,10 +48,10 @@ function roleOf(text: string): Pick<FeData, 'name' | 'role'> {
   };
 }
 
-/** Returns null unless the file has every switch. */
+/** Parses the FE settings, such as tablet balancing, that were saved before an upgrade; null if one is missing. */
 function switchesOf(text: string): UpgradeSwitches | null {
   const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(([, key, value]) => [key, value] as const);
-  // Older files lack this switch.
+  // Default this setting to false, because files from older releases of this program lack it.
   const written = new Map([['metadata_ignore_unknown_operation_type', 'false'], ...lines]);
   const found = UPGRADE_SWITCHES.map(key => [key, written.get(key)] as const);
   return found.every(([, value]) => value !== undefined) ? (Object.fromEntries(found) as UpgradeSwitches) : null;
@@ -88,7 +88,10 @@ export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeD
   ];
 }
 
-/** @param ids the cluster id in each storage folder, in the service's order; `-` for a folder without one */
+/**
+ * Returns the storage folders that a BE has used before, and that no longer hold a cluster id.
+ * @param ids the cluster id in each storage folder, in the service's order; `-` for a folder without one
+ */
 function lostFolders(text: string, ids: readonly string[], be: BeService | undefined): LostFolder[] {
   const lines = (word: string) => [...text.matchAll(new RegExp(`^${word} (/.+)$`, 'gm'))].map(([, path = '']) => path);
   const carried = new Set(lines('carried').map(path => basename(path)));
@@ -98,11 +101,12 @@ function lostFolders(text: string, ids: readonly string[], be: BeService | undef
     .map(({ host: path }) => ({ path, unmounted: unmounted.includes(path) }));
 }
 
-/** A copy that is at most an hour behind catches up quickly. */
+/** A copied data folder counts as nearly up to date if it is at most this far behind, because it catches up quickly. */
 const NEAR_SECONDS = 3600;
 
 /**
- * @param text for each copy, a line `copy <folder>` followed by that folder's progress file (move-data.sh)
+ * Parses the progress of the data folders that are being copied to a new place.
+ * @param text for each folder, a line `copy <folder>` followed by that folder's progress file (move-data.sh)
  * @param clock the machine's time, in seconds
  */
 export function parseDataCopies(text: string, clock: number): Pick<ObservedMachine, 'copies'> {

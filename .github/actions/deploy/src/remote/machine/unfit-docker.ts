@@ -69,7 +69,7 @@ export function whyDockerIsUnfit(host: CompiledHost, { info, hostname, endpoint,
   const kind = proven ? undefined : KINDS.find(({ sign }) => sign.test(info));
   if (kind !== undefined) return kind.unfit(host);
   const [, name = ''] = /^name (.+)$/m.exec(info) ?? [];
-  // With a local socket, a different name proves nothing: a daemon may have its own hostname.
+  // Compare hostnames only if docker talks to a remote endpoint, because a local daemon may have its own hostname.
   if (/^(unix:|$)/.test(endpoint) || name === '' || hostname === '' || name === hostname) return null;
   return {
     reason: `the command docker reaches the Docker of another machine, ${name}`,

@@ -65,7 +65,7 @@ export async function assertGeneratedIsFresh(clusterFile: string, generated: str
       hint: 'Run `npm run compile`: it shows every problem with its line.',
     });
   }
-  // No deploy uses files that the compiler did not write, so they do no harm.
+  // Ignore extra files that the compiler did not write, because no deploy uses them.
   const stale = differences.filter(({ kind }) => kind !== 'foreign').map(({ path }) => path);
   if (stale.length === 0) return;
   throw new DeployError({

@@ -39,7 +39,7 @@ export async function readDesiredState(folder: string): Promise<DesiredState> {
     const others = more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(one => one.message).join(' ')})`;
     throw new DeployError({ ...first, message: `${first.message}${others}` });
   }
-  // Without this file, some live changes become restarts.
+  // The digests file is optional. Without it, some settings that a running node could take cost a restart instead.
   const digests = parseDigestsFile(await readFile(join(folder, DIGESTS_FILE), 'utf8').catch(() => ''));
   return { cluster, files: new Map(hosts.map(host => [host.address, host.files])), digests };
 }

@@ -42,7 +42,7 @@ async function wasLabelDeclared(generated: string, address: string, label: strin
   return false;
 }
 
-/** Reads only this field, which has the same form in the cluster.json of every release. */
+/** Returns a host's location label from a cluster.json. That field has the same form in every release. */
 function locationIn(clusterJson: string, address: string): unknown {
   const json = parseJson(clusterJson);
   const hosts = typeof json === 'object' && json !== null && 'hosts' in json ? json.hosts : [];

@@ -15,8 +15,8 @@ export const gitPathInGenerated = (generated: string, path: string): string =>
 export const MAX_HISTORY_COMMITS = 20;
 
 /**
- * Returns the commits that have changed this path in the compiled folder, newest first. @param how a filter of
- * `git log`
+ * Returns the commits that have changed this path in the compiled folder, newest first.
+ * @param how a filter option of `git log`
  */
 export async function commitsChanging(
   generated: string,

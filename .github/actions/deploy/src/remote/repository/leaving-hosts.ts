@@ -6,9 +6,9 @@ import type { World } from '../../planner/world/world.ts';
 import { clusterJsonAt, commitsChanging } from './git-history.ts';
 
 /**
- * Finds the hosts and services that were removed from cluster.yaml, with their last definition in git. Returns only
- * services that StarRocks' rows or the machine still show, and omits those that git does not have. A monitoring-only
- * machine has no rows, so it is taken from the last deployed commit.
+ * Finds the hosts and services that were removed from cluster.yaml, as they were last compiled in git. Returns only
+ * services that StarRocks still lists or that still exist on the machine, and omits those that git does not have.
+ * StarRocks never lists a monitoring-only machine, so such a machine is taken from the last deployed commit.
  * @param generated the compiled folder, inside a clone
  */
 export async function findLeavingHosts(generated: string, desired: ClusterJson, world: World): Promise<CompiledHost[]> {
@@ -43,7 +43,7 @@ function undeclared(desired: ClusterJson, world: World): Map<string, IsStillKnow
     const { address } = host;
     const answer = world.hosts[address];
     for (const { service } of answer?.known === true ? answer.value.containers : []) {
-      // `removeTools` needs no definition of what it removes.
+      // Skip tools such as Prometheus: `removeTools` removes their containers without their earlier configuration.
       if (isTool(service)) continue;
       if (nodeServicesOf(host).every(one => one.name !== service)) add(address, (_, name) => name === service);
     }
@@ -91,7 +91,7 @@ async function leavingHostAt(
   return host === null || (services.fe === null && services.be.length === 0) ? null : { ...host, ...services };
 }
 
-/** Yields the host's definition at HEAD, then before each commit that removed one of its services, newest first. */
+/** Yields the host as compiled at HEAD, then before each commit that removed one of its services, newest first. */
 async function* earlierVersionsOfHost(generated: string, address: string): AsyncGenerator<CompiledHost> {
   const removals = await commitsChanging(generated, `${hostFolder(address)}/starrocks-*.env`, '--diff-filter=D');
   for (const commit of ['HEAD', ...removals.map(removal => `${removal}^`)]) {

@@ -3,12 +3,10 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import { readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
 import { clusterJsonAt, gitOutput, gitPathInGenerated, MAX_HISTORY_COMMITS } from './git-history.ts';
 
-/** After this long, nobody would switch a removed machine on again without checking what is on it. */
+/** How far back git is searched for removed machines. Nobody would switch on an older one without checking it first. */
 const MAX_REMOVAL_AGE = '90.days';
 
-/**
- * Returns the machines that were removed from cluster.yaml, with their last definition in git, newest removal first.
- */
+/** Returns the machines that were removed from cluster.yaml, as last compiled in git, newest removal first. */
 export async function findRemovedHosts(generated: string, { hosts }: ClusterJson): Promise<CompiledHost[]> {
   const files = gitPathInGenerated(generated, 'hosts/*/docker-compose.yml');
   const wanted = [

@@ -14,7 +14,7 @@ export function repositoryClusters(top: string): ClusterLocation[] {
   return all;
 }
 
-/** If both cluster.yaml and cluster.yml exist, one of them would be ignored silently. */
+/** Throws if both cluster.yaml and cluster.yml exist, because one of them would be ignored silently. */
 function checkAlone(file: string): void {
   const other = file.replace(/yaml$/, 'yml');
   if (other === file || !existsSync(other)) return;
@@ -52,9 +52,9 @@ export const clusterListText = (all: readonly ClusterLocation[]): string =>
   all.map(({ name, file }) => `${name} (${file})`).join(', ');
 
 /**
- * The folder's name becomes a part of the names of GitHub's environments `starrocks-NAME` and
- * `starrocks-NAME-approval`, which do not distinguish capitals. With a folder `staging-approval`, one environment would
- * have both meanings, and an approval could open the secrets of another cluster.
+ * Checks the name of a folder in `clusters/`. It becomes part of the GitHub environments `starrocks-NAME` and
+ * `starrocks-NAME-approval`, whose names ignore case, so it must be lower-case. It must not end in `approval`: the
+ * approval environment of `staging` would then also hold the secrets of the cluster `staging-approval`.
  * @throws DeployError E_CLUSTER_FOLDER
  */
 export function checkClusterFolderName(folder: string): void {
@@ -67,7 +67,8 @@ export function checkClusterFolderName(folder: string): void {
 }
 
 /**
- * Pull request comments and drift issues are keyed by the declared name, so two clusters would overwrite each other's.
+ * Returns the error for two clusters with one name. They would overwrite each other's pull request comments and drift
+ * issues, which are found by that name.
  */
 const duplicateClusterError = (one: ClusterLocation, other: ClusterLocation): DeployError =>
   new DeployError({

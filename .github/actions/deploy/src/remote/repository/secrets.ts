@@ -7,10 +7,7 @@ import { nodeServicesOf } from '../../planner/world/placement.ts';
 import type { Env } from '../github/client.ts';
 import type { DesiredState } from './desired-state.ts';
 
-/**
- * Returns a secret without the trailing line break that `echo …
- * gh secret set` and editors add; '' if it is unset.
- */
+/** Returns a secret without the trailing line break that `echo` and editors add; '' if it is unset. */
 export const secretValue = (saved: string | undefined): string => saved?.replace(/[\r\n]+$/, '') ?? '';
 
 /** Returns the environment variables that cluster.yaml names for secrets, except that of the StarRocks password. */
@@ -59,7 +56,7 @@ export function readServiceSecrets(
   });
 }
 
-/** Masking a short value or an ordinary word, such as Java's `changeit`, would make reports and logs unreadable. */
+/** Matches the secrets that are masked. Masking a short value or a plain word (`changeit`) would garble reports. */
 const CAN_BE_MASKED = /^(?=.*[^a-z]).{8,}$/;
 
 /**

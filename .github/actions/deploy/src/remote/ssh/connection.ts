@@ -101,7 +101,7 @@ export async function tunnelThroughBastion(access: SshTarget, options: SshConnec
   return forwardToSshPort(await connectToBastion(access, options), access);
 }
 
-/** sshd gives reason 1 if it may not forward to that port, whether or not the port is open. */
+/** Whether the SSH server refused to forward to a port. sshd then gives reason 1, whether or not the port is open. */
 export const isForwardingForbidden = (error: unknown): boolean =>
   typeof error === 'object' && error !== null && 'reason' in error && error.reason === 1;
 

@@ -4,7 +4,10 @@ import { keyFingerprint } from './known-hosts.ts';
 import type { LoginKey } from './own-key.ts';
 import { readPrivateKey } from './private-key.ts';
 
-/** Hardened SSH servers end a login after three or four wrong keys, others after six (MaxAuthTries). */
+/**
+ * How many keys can be offered without risk. Hardened SSH servers end a login after three or four wrong keys, others
+ * after six (MaxAuthTries).
+ */
 const MAX_SAFE_KEYS = 3;
 
 /** How long other logins wait for the first one to show which key is right. */
@@ -72,7 +75,7 @@ export class KeyOffer {
     return this.#left;
   }
 
-  /** The key whose passphrase is missing. It ends the login, because no server waits while a person types. */
+  /** The key that still needs its passphrase. The login stops there, because no server waits while a person types. */
   get locked(): LoginKey | null {
     return this.#locked;
   }

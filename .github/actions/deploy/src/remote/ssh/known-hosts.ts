@@ -19,14 +19,17 @@ interface KnownHostsEntry {
 
 export type KnownHosts = readonly KnownHostsEntry[];
 
-/** PowerShell writes UTF-16, which has a NUL beside each character if it is read as UTF-8. */
+/**
+ * Cleans up the text of a known_hosts file: replaces non-ASCII look-alikes, and removes the NULs that appear when a
+ * UTF-16 file, as PowerShell writes it, is read as UTF-8.
+ */
 export const normalizeKnownHosts = (read: string): string => {
   const text = read.includes('\0') ? read.replaceAll(/[\0\uFFFD]/g, '') : read;
-  // Most files have no other character, and some have megabytes.
+  // Skip the line-by-line work for a pure ASCII file. Most files are, and some have megabytes.
   return /[^\0-\x7f]/.test(text) ? text.split('\n').map(normalizeLine).join('\n') : text;
 };
 
-/** A comment may be in any language. */
+/** Normalizes a line to ASCII, except a comment line, which may be in any language. */
 const normalizeLine = (line: string): string =>
   /^\s*#/.test(line) ? line.replace(/^\uFEFF/, '') : normalizeToAscii(line);
 
@@ -127,7 +130,7 @@ function findNearest(count: number, from: number, isRight: (position: number) =>
   return null;
 }
 
-/** Thousands of machines may be looked up in one file, so each line is parsed once and not once for each machine. */
+/** An index of a known_hosts file, so that each line is parsed once even if thousands of machines are looked up. */
 interface Index {
   /** The lines whose hosts are known by their plain names, by name. */
   readonly plain: Map<string, NumberedEntry[]>;

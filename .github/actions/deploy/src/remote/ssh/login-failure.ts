@@ -8,7 +8,7 @@ import type { LoginKey } from './own-key.ts';
 /** A machine's address with its SSH settings. */
 export type SshTarget = SshAccess & { readonly address: string };
 
-/** A failed login that may succeed after the remedy. */
+/** A failed SSH login that may succeed on a retry. `remedy` says what to do first, such as wait or unlock a key. */
 export class RetryableLoginError extends DeployError {
   readonly remedy: Remedy;
   constructor(problem: Problem, remedy: Remedy) {
@@ -120,7 +120,7 @@ export const sshUnreachableError = (address: string, name: string, why: string):
       : 'Check that the machine is up, that its SSH server runs, and that this runner can reach it. `ssh.ssh_host` and `ssh.port` set the address.',
   });
 
-/** Longer than any line that a server sends before it hangs up. */
+/** How many bytes of a server's first message are kept. No refusal line that a server sends is longer. */
 const MAX_REFUSAL_BYTES = 200;
 
 /** Advice for a server that hangs up before the login, with or without a reason. */

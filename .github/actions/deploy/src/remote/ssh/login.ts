@@ -48,10 +48,10 @@ const ALGORITHMS = {
   hmac: ['hmac-sha2-256-etm@openssh.com', 'hmac-sha2-512-etm@openssh.com', 'hmac-sha2-256', 'hmac-sha2-512'],
 };
 
-/** A login may fail for a moment, so it is tried again. A command is not, because it may have run. */
+/** How often a login is attempted, since it may fail briefly. Commands are never retried, because they may have run. */
 const MAX_ATTEMPTS = 4;
 
-/** After a few wrong logins, OpenSSH refuses an address for 10 to 20 s. */
+/** How long to keep retrying a server that refuses logins. OpenSSH does so for 10 to 20 s after a few wrong ones. */
 const REFUSAL_WAIT_MS = 30_000;
 const LONGEST_PAUSE_MS = 3000;
 
@@ -247,7 +247,7 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
     // Listen for 'end' too: a channel of a bastion may end without ever closing.
     const hungUp = () => reject(refusal ?? earlyCloseError(address, name, 'it hung up', words()));
     client.once('end', hungUp).once('close', hungUp);
-    // Otherwise each request waits up to 40 ms until the machine has acknowledged the last packet.
+    // Turn off Nagle's algorithm, or each request would wait up to 40 ms for the acknowledgement of the last packet.
     client.once('connect', () => client.setNoDelay());
     client.connect(config);
     // Listen only after `client.connect`: ssh2 has paused the stream until it listens itself.

@@ -27,7 +27,10 @@ export interface LoginKey {
 
 type Sign = (data: Buffer, options: SigningRequestOptions, done: SignCallback) => void;
 
-/** ssh2 offers all keys of an agent. With agents of a single key each, this program knows which one a machine took. */
+/**
+ * Returns an ssh2 agent with only one key. ssh2 offers all keys of an agent without saying which one the machine
+ * accepted, so each key gets its own agent.
+ */
 function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
   // Declared here, because at the top level the class would load ssh2 for every command.
   class SingleKeyAgent extends ssh2.BaseAgent {

@@ -50,7 +50,7 @@ export function publicKeyOf(given: string): Buffer | null {
   const [, , body = ''] = WHOLE_KEY.exec(repairPastedKey(given)) ?? [];
   const bytes = Buffer.from(body, 'base64');
   if (!bytes.toString('latin1').startsWith(MAGIC)) return null;
-  // Before it are the names of the cipher and of the key derivation, the options of the latter, and the number of keys.
+  // Skip the four fields before the public key: cipher, key derivation, its options, and the number of keys.
   let at = MAGIC.length;
   for (let skipped = 0; skipped < 3; skipped += 1) at += 4 + (readSshString(bytes, at)?.length ?? 0);
   return readSshString(bytes, at + 4);
@@ -112,7 +112,9 @@ function repairPastedKey(given: string): string {
   return `${[begin, ...lines.map(line => line.trim()), end].join('\n')}\n`;
 }
 
-/** UTF-16 read as UTF-8 has a NUL beside each character; no key has a backslash, so one is an escape. */
+/**
+ * Removes the NULs of UTF-16 that was read as UTF-8, and resolves escapes such as `\n`: no real key has a backslash.
+ */
 const plainText = (given: string): string =>
   normalizeToAscii(given)
     .replaceAll('\0', '')

@@ -20,10 +20,10 @@ import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from './re
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './rows.ts';
 import { SqlFailure, type SqlFault } from './sql-failure.ts';
 
-/** Statements that are checked by SHOW. The others change only the memory of single nodes, or nothing. */
+/** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */
 type PersistentStatement = Exclude<SqlStatement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
 
-/** A leader hands over within 3 s (measured by StarRocks' developers). */
+/** The retries of a leadership handover, which takes up to 3 s (measured by StarRocks' developers). */
 const HANDOVER_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
 
 /**
@@ -76,8 +76,8 @@ async function sendStatement(sql: SqlConnection, access: SqlAccess, statement: P
   if (isStoredStatement(statement)) return void (await statementHandlerOf(statement).send(sql, access, statement));
   switch (statement.kind) {
     case 'setSwitches':
-      // StarRocks reports an error while one FE is down, but still changes the others (seen): the values of each FE
-      // decide.
+      // Ignore the error that StarRocks reports while one FE is down: it still changes the settings on the other FEs
+      // (observed). The values are later read from each FE.
       for (const text of switchStatements(statement.switches)) await queryIgnoring(sql, text, 'partly');
       return;
     case 'createImage':
@@ -87,7 +87,8 @@ async function sendStatement(sql: SqlConnection, access: SqlAccess, statement: P
       await moveBackend(sql, statement);
       return;
     default:
-      // Another client may have been quicker, for example the node's own start script: SHOW decides.
+      // Ignore "already exists": another client, such as the node's start script, may have been quicker. The next SHOW
+      // checks the result.
       await queryIgnoring(sql, nodeStatementText(statement), 'already-exists');
   }
 }
@@ -210,7 +211,8 @@ async function moveBackend(sql: SqlConnection, move: MoveBackendStatement): Prom
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
       if (REFUSALS.has(error.fault)) throw backendNotMovedError({ ...move, host: from }, error.message);
-      // The step of another BE on this machine, or a killed run, may have changed the address already: SHOW decides.
+      // Ignore "does not exist": the step of another BE on this machine, or a killed run, may have changed the address
+      // already. The next SHOW checks the result.
       if (error.fault !== 'does-not-exist') throw error;
     }
   }

@@ -7,7 +7,7 @@ import { type RetryPolicy, withRetries } from './retry.ts';
 import { RowColumns } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 
-/** No FE forwards these statements: each one is about the list of the FE that gets it. */
+/** The statements for the blacklists of BEs and CNs. Each FE has its own lists, and never forwards these statements. */
 const LISTS = {
   be: {
     id: 'BackendId',
@@ -33,7 +33,7 @@ async function readBlacklist(sql: SqlConnection, kind: BlacklistKind): Promise<B
   });
 }
 
-/** Reads these lists of one FE. Returns 'denied' if the user lacks the privilege BLACKLIST. */
+/** Reads these blacklists of one FE. Returns 'denied' if the user lacks the privilege BLACKLIST. */
 export async function observeBlacklist(
   fe: MachineRoute,
   kinds: readonly BlacklistKind[],
@@ -54,7 +54,7 @@ export async function observeBlacklist(
 const BUSY_FE_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
 
 /**
- * Adds the BE to the list of one FE, or removes it. An FE that has stopped needs neither: it starts with an empty list.
+ * Adds the BE to one FE's blacklist, or removes it. Skips a stopped FE, which will start with an empty blacklist.
  * @throws DeployError if the FE refuses, does not answer, or does not show the change
  */
 export async function changeBlacklist(

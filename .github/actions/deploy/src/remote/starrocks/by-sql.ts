@@ -16,7 +16,7 @@ import { readVolume, writeVolume } from './storage-volume.ts';
  */
 type StoredStatement = Exclude<SqlEntryStatement, { readonly kind: 'setSettings' }>;
 
-/** Declared state that an observation reads besides the rows of the nodes. */
+/** The storage volume and the global variables that an observation reads besides the lists of FEs and BEs. */
 export interface DeclaredToRead extends Pick<SqlAccess, 'volume'> {
   /** Names of global variables. */
   readonly variables?: readonly string[];
@@ -24,7 +24,7 @@ export interface DeclaredToRead extends Pick<SqlAccess, 'volume'> {
 
 /** Reads and applies one entry of planner/world/by-sql/table.ts. */
 interface StatementHandler<S> {
-  /** Reads this entry's state. Absent if the login or the rows of the nodes already show that state. */
+  /** Reads the current state from StarRocks. Absent if the login, SHOW FRONTENDS or SHOW BACKENDS already shows it. */
   read?(session: SqlLogin, wanted: DeclaredToRead): Promise<Partial<ClusterRows>>;
   /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
   isDone(session: SqlLogin, access: SqlAccess, statement: S): boolean | Promise<boolean>;
@@ -81,7 +81,7 @@ export const isStoredStatement = (statement: { readonly kind: string }): stateme
 
 export const statementHandlerOf = ({ kind }: StoredStatement): StatementHandler<StoredStatement> => HANDLERS[kind];
 
-/** Reads the state of all entries. An entry whose statement fails is left out. */
+/** Reads the state that is managed by SQL, such as global variables. Leaves out any part whose query fails. */
 export async function readDeclaredState(session: SqlLogin, wanted: DeclaredToRead): Promise<Partial<ClusterRows>> {
   const found = {};
   for (const side of Object.values(HANDLERS)) {

@@ -41,7 +41,9 @@ interface ErrorContext {
   readonly secrets: readonly string[];
 }
 
-/** Only errors of the server carry a sqlMessage; all others happened on the way there. */
+/**
+ * Converts a mysql2 error and masks its secrets. Errors with `sqlMessage` come from the FE, others from the connection.
+ */
 function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure {
   const message = redactText(error.message, secrets);
   return 'sqlMessage' in error
@@ -57,7 +59,7 @@ function queryRows(connection: Connection, sql: string, asker: ErrorContext): Pr
     let isShort = false;
     const query = connection.query({ sql, rowsAsArray: true, typeCast: asText }, (error, rows, fields) => {
       if (isShort || error?.message.startsWith(SHORT_ROW_MESSAGE)) {
-        // mysql2 may have lost its place in the answer.
+        // Drop the connection: after a row with too few values, mysql2 may misread the rest of the answer.
         connection.destroy();
         return reject(
           unreadableAnswerError(redactText(sql, asker.secrets), 'has a row with fewer values than columns'),
@@ -84,7 +86,7 @@ interface Packet {
 }
 type Next = ((this: unknown, packet: Packet, connection: unknown) => Next) | null;
 
-/** Where a row ends before its last column, mysql2 reads the missing values from the packet behind it. */
+/** Calls `found` if a row has fewer values than columns. mysql2 would silently read the rest from the next packet. */
 function onShortRow(query: Query, found: () => void): void {
   const reader = query as unknown as { row: NonNullable<Next> };
   const { row } = reader;
@@ -114,7 +116,7 @@ export async function logInOverStream(
     ...(transport === 'tls' && { ssl: { rejectUnauthorized: false } }),
     connectTimeout: 0,
     dateStrings: true,
-    // No statement is prepared. By default, each connection would spend a millisecond on making room for 16,000.
+    // Keep the cache of prepared statements tiny: none are used, and the default of 16,000 costs 1 ms per connection.
     maxPreparedStatements: 1,
   });
   const closed = new AbortController();

@@ -39,9 +39,9 @@ export interface FeQueryOptions extends NodeQueryOptions {
 }
 
 /**
- * Reads the leader's rows through the first FE that returns them, if most followers have that leader. Asks one FE after
- * the other, each within the limit, because SHOW hangs on an FE that has lost its leader.
- * @returns unknown, with the reason of each FE, if none returns rows
+ * Reads the cluster's members (SHOW FRONTENDS, SHOW BACKENDS) from the first FE that returns them, provided that most
+ * followers confirm its leader. Each FE gets its own time limit, because SHOW hangs on an FE without a leader.
+ * @returns unknown, with the reason of each FE, if none returns the members
  * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING or E_SQL_PRIVILEGE if the user is the reason
  */
 export async function observeCluster(
@@ -63,7 +63,8 @@ export async function observeCluster(
       reasons.push(`${fe.address}: ${errorClause(error)}`);
     }
   }
-  // 3.3.0 to 3.3.3 never show the role LEADER, but their rows come from the leader too.
+  // As a last resort, accept an answer that names no leader. StarRocks 3.3.0 to 3.3.3 never show the role LEADER,
+  // although their answer comes from the leader too.
   if (leaderless !== null) return known(leaderless);
   if (refused !== null) throw refused;
   return unknown(
@@ -255,7 +256,7 @@ async function readClusterRows(
   };
 }
 
-/** Each total is null if the user lacks the privilege OPERATE, which SHOW FRONTENDS does not need. */
+/** Reads the cluster's tablet totals. They are null if the user lacks the privilege OPERATE. */
 async function readTabletCounts(
   sql: SqlConnection,
   isLeader: boolean,
@@ -266,7 +267,8 @@ async function readTabletCounts(
     if (!isLeader) await sql.query(FORWARD_TO_LEADER);
     return parseTabletCounts(await sql.query("SHOW PROC '/statistic'"));
   };
-  // This statement walks over every tablet: if it is slow, the rows that are already here must not be lost.
+  // Give the count a quarter of the time limit, and go on without it if it is late: it scans every tablet, and a
+  // timeout must not lose the list of members that was already read.
   const late = () => new SqlFailure('timeout', 'slow');
   return withDeadline(look(), { ms: timeoutMs / 4, late }).catch(() => parseTabletCounts([]));
 }

@@ -8,10 +8,10 @@ import { sqlLiteral, sqlName } from './quoting.ts';
 import type { SqlRow } from './rows.ts';
 import { isTransientFault, SqlFailure, starrocksMessageClause } from './sql-failure.ts';
 
-/** Without it, SHOW leaves out variables that SET takes, such as exec_mem_limit. */
+/** Makes SHOW VARIABLES also list the hidden variables that SET accepts, such as exec_mem_limit. */
 export const SHOW_HIDDEN_VARIABLES = 'SET enable_show_all_variables = true';
 export const SHOW_GLOBAL_VARIABLES = 'SHOW GLOBAL VARIABLES';
-/** Only this shows the defaults. Its values are those of the session, which sets some for itself. */
+/** The only statement that shows the variables' defaults. Its current values are the session's, not the global ones. */
 export const SHOW_VERBOSE_VARIABLES = 'SHOW VERBOSE VARIABLES';
 
 /**

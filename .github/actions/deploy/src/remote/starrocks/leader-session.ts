@@ -47,8 +47,8 @@ export class LeaderSession {
   readonly #options: LeaderSessionOptions;
   readonly #session = new SqlSession({
     logIn: () => this.#logInToLeader(),
-    // A mistyped statement must not cost the session. A connection that has ended is replaced before the next
-    // statement.
+    // Never disconnect after an error, which may be just a typo. A connection that has really ended is replaced before
+    // the next statement.
     disconnectsAfter: () => false,
   });
   readonly #settings: string[] = [];
@@ -182,7 +182,7 @@ export class LeaderSession {
     try {
       return await log(password);
     } catch (error) {
-      // The user may have no password yet.
+      // If access is denied, try again without a password, because the user may not have one yet.
       if (!(error instanceof SqlFailure && error.fault === 'access-denied') || password === null) throw error;
       return log(null).catch(() => {
         throw error;

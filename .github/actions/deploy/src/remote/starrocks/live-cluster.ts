@@ -83,7 +83,7 @@ export class LiveCluster {
   readonly #led = new Set<string>();
   /** Cache of the tables with more replicas than BEs that stay; null until an FE has listed them. */
   #wide: readonly HighReplicaTable[] | null = null;
-  /** Addresses of names in the cluster's rows; null for a name that could not be resolved. */
+  /** The address of each host name under which a node is registered; null for a name that could not be resolved. */
   readonly #names = new Map<string, string | null>();
   readonly loadWaits = new LoadWaiter();
 
@@ -110,13 +110,14 @@ export class LiveCluster {
     const moving = virtualIpOf(this.#desired.hosts);
     if (moving === null || ![...reachedMachines(machines).values()].some(one => isOwnVirtualIp(moving.address, one)))
       return proxies.map(({ ask, port }) => ({ connect: () => ask.forward(ask.address, port) }));
-    // A client with one address has one try. Other machines are tried only because a reboot may have cut our route.
+    // Stop at a closed port, as a real client would. Tunnel through another machine only if the SSH route itself fails,
+    // which a reboot can cause.
     const connect = () =>
       connectToAny(proxies, ({ ask }) => ask.forward(moving.address, moving.port), { isFinal: isPortClosed });
     return proxies.length === 0 ? [] : [{ connect }];
   }
 
-  /** Reads the leader's rows. Asks the FE first that answered last time. */
+  /** Reads the cluster's members as the leader lists them. Begins with the FE that answered last time. */
   async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_variables'>): Promise<World['cluster']> {
     const last = before.cluster.known ? before.cluster.value.asked : null;
     const asks = this.frontends()
@@ -218,8 +219,9 @@ export class LiveCluster {
   }
 
   /**
-   * Returns false if the machine has no such container: another program may listen there, accept a request and never
-   * answer. Also false for the nodes of another cluster, which would describe that cluster and get our password.
+   * Whether it is safe to query this service. False if the machine has no such container, because another program on
+   * that port may never answer. Also false on a machine of another cluster, whose nodes would describe that cluster and
+   * receive our password.
    */
   #mayAnswer(machines: World['hosts'], address: string, service: ServiceName): boolean {
     const machine = machines[address];
@@ -229,8 +231,8 @@ export class LiveCluster {
   }
 
   /**
-   * Reads the switches of every FE that answers, but only if another image runs than is declared, or if a version
-   * change is not complete.
+   * Reads from each FE that answers the settings that an upgrade changes temporarily, such as tablet balancing. Reads
+   * nothing unless a node runs another image than the declared one, or a version change is unfinished.
    */
   async switches(machines: World['hosts']): Promise<World['switches']> {
     const changing = this.#desired.hosts.some(host => {
@@ -276,7 +278,7 @@ export class LiveCluster {
     return { blacklists: Object.fromEntries(read), ...(read.length < lists.length && { blacklist_denied: true }) };
   }
 
-  /** Finds the tables with one or two replicas, whoever the user is. */
+  /** Finds the tables with one or two replicas. Works even if the user has no rights on those tables. */
   async lowReplicasByPartition({ asked }: ClusterRows): Promise<Known<readonly string[]>> {
     const ask = this.#ways.ask(asked);
     return ask === undefined ? unknown('no FE answers') : findLowReplicasByPartition(ask, this.#options);
@@ -292,7 +294,7 @@ export class LiveCluster {
     return found.known ? found.value : null;
   }
 
-  /** If the machine of the leader was not reached, another FE forwards the questions. */
+  /** Runs `work` on the leader. If the leader's machine was not reached, another FE forwards the statements. */
   async #askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<Known<T>> {
     const ask = this.#ways.ask(leader ?? '') ?? this.frontends()[0];
     if (ask === undefined) return unknown('no FE was reached');

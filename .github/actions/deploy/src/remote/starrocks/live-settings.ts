@@ -122,7 +122,7 @@ async function applySetting(
   try {
     await sql.query(way.setting(name, statement.settings[name] ?? ''));
   } catch (error) {
-    // Another FE is down, but all running FEs have the value. Reading it back from this FE decides.
+    // Ignore a partial failure: another FE is down, but all running FEs have the value. It is read back afterwards.
     if (error instanceof SqlFailure && error.fault === 'partly') return;
     if (!(error instanceof SqlFailure) || !['refused', 'does-not-exist'].includes(error.fault)) throw error;
     throw BAD_VALUE.test(error.message)
@@ -131,12 +131,14 @@ async function applySetting(
   }
 }
 
-/** A node that starts with such a value ends at once (ConfigBase.java, configbase.cpp). */
+/**
+ * Matches StarRocks' errors for an invalid value, with which a node would not start (ConfigBase.java, configbase.cpp).
+ */
 const BAD_VALUE = /failed to set config|invalid value of config/i;
 
 const QUOTABLE = /^[^"'\\$`\p{Cc}]*$/u;
 
-/** The planner lets only such names and values through. */
+/** Quotes a setting's name or value. Throws if it needs escaping, which the planner has already ruled out. */
 function quoteSetting(value: string): string {
   if (!QUOTABLE.test(value)) throw new Error('a setting with quotes or escapes was to be set live');
   return `"${value}"`;
@@ -223,7 +225,10 @@ export async function applySettingsOnTrial(statement: SetSettingsStatement, tria
   throw harmError(statement, harm, await restoreOldValues(back, trial));
 }
 
-/** A value may crash the node before it answers. That must lead neither to a retry nor to a restart with that value. */
+/**
+ * Applies the settings without a retry. A value may crash the node before it answers, and must then not be sent again
+ * or be applied by a restart.
+ */
 async function applyOnce(
   statement: SetSettingsStatement,
   { access }: SettingsTrial,
@@ -258,7 +263,7 @@ async function watchForHarm(first: NodeHealth, trial: SettingsTrial): Promise<st
     started ??= rowStartTime(row);
     if (rowStartTime(row) !== started) return 'ended and started again';
     if (answers !== true) continue;
-    // The first heartbeat that a row shows may be older than the values.
+    // Do not count the first heartbeat that is seen, because it may date from before the settings changed.
     if (heard.add(row.last_heartbeat).size > HEARTBEATS) return null;
     trial.progress?.(`well for ${heard.size - 1} of ${HEARTBEATS} heartbeats`);
   }
@@ -272,7 +277,7 @@ async function restoreOldValues(back: SetSettingsStatement, trial: SettingsTrial
   for await (const { row, answers } of pollHealth(trial)) {
     if (answers !== true) continue;
     hasOldValues ||= (await nullOnDeployError(applyLiveSettings(trial.access, back, NO_RETRY))) !== null;
-    // A row stays alive for some time after its node has ended, so only a new heartbeat counts.
+    // Wait for a new heartbeat, because the leader shows a node as alive for some time after it has died.
     if (hasOldValues && row?.alive === true && heard.add(row.last_heartbeat).size > 1) return true;
   }
   return false;

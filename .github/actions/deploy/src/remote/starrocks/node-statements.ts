@@ -33,7 +33,8 @@ function quotedNode({ host, port }: NodeStatement): string {
 }
 
 /**
- * Returns one statement for each switch, because StarRocks takes only one at a time.
+ * Returns the statements that set the FE settings of an upgrade, such as tablet balancing. There is one for each
+ * setting, because StarRocks takes only one at a time.
  * @throws DeployError E_SQL_VALUE for a value that is not a number, true or false
  */
 export const switchStatements = (switches: UpgradeSwitches): string[] =>

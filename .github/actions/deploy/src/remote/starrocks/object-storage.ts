@@ -134,7 +134,9 @@ export function bucketUrls(endpoint: URL, bucket: string): string[] {
 /** Returns the name of an object as the path of a URL. */
 export const objectUrlPath = (name: string): string => `/${name.split('/').map(encodeURIComponent).join('/')}`;
 
-/** Returns the keys of cluster.yaml. With a role, they only serve to assume it: see `BucketLogin`. */
+/**
+ * Returns the S3 access keys that cluster.yaml names. With an IAM role, they only serve to assume it (`BucketLogin`).
+ */
 export function storageKeysOf({ properties, secrets }: VolumeSettings): StorageKeys | null {
   const all: Readonly<Record<string, string>> = { ...properties, ...secrets };
   const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.session_token': token } = all;
@@ -210,7 +212,7 @@ export const iamRoleOf = (settings: VolumeSettings): string | undefined =>
 export const usesMachineCredentials = ({ properties }: VolumeSettings): boolean =>
   Object.keys(MACHINE_LOGIN_PROPERTIES).some(name => properties[name] === 'true');
 
-/** The keys of a role last an hour. */
+/** The temporary keys of an IAM role are renewed after this time. They expire after an hour. */
 const RENEWED_AFTER_MS = 30 * 60_000;
 
 /** Logs in to a bucket as StarRocks does with the same keys: directly, or by assuming a role with them. */

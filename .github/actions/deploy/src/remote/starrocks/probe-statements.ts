@@ -1,9 +1,11 @@
-/** Any FE answers this by itself: without a BE, and without a leader (seen). */
+/** A query that tests one FE alone: the FE answers it without a BE and without a leader (observed). */
 export const FE_PROBE_SQL = 'SELECT 1';
 
-/** A BE or compute node runs this, which the FE chooses as for any query. It needs no table and no right (seen). */
+/**
+ * A query that the FE hands to a BE or compute node, like any real query. It needs no table or privilege (observed).
+ */
 export const BACKEND_PROBE_SQL = 'SELECT COUNT(*) AS found FROM TABLE(generate_series(1, 2))';
 
-/** In a session with `forward_to_leader`, only the leader answers this. It names the folders of SHOW PROC. */
+/** A cheap statement that tests the leader: in a session with `forward_to_leader`, only the leader answers it. */
 export const LEADER_PROBE_SQL = "SHOW PROC '/'";
 export const FORWARD_TO_LEADER = 'SET forward_to_leader = true';

@@ -20,10 +20,10 @@ const RENAMED_BE_SETTING = {
   was: 'starlet_fslib_s3client_request_timeout_ms',
 };
 
-/** Every release has it, so that each BE that answers has a row. */
+/** A setting that every release has. The query always asks for it, so that each BE that answers returns a row. */
 const SETTING_OF_EVERY_BE = 'tablet_max_versions';
 
-/** A global `sql_select_limit` would cut an answer that has no limit of its own. */
+/** An explicit LIMIT for the query, because a global `sql_select_limit` would otherwise truncate its result. */
 const MAX_ROWS = 1_000_000;
 
 /** A BE has hundreds of settings, so the statement reads only the changed ones and those in `names`. */
@@ -79,7 +79,7 @@ export async function observeBeSettings(
 }
 
 /**
- * Reads what this FE allows its tablet scheduler; each FE has its own values, in memory.
+ * Reads the settings that an upgrade changes temporarily, such as tablet balancing. Each FE has its own values.
  * @throws DeployError E_SQL_COLUMNS if a value is missing
  */
 export async function readSwitches(sql: SqlConnection): Promise<UpgradeSwitches> {

@@ -16,7 +16,7 @@ export interface DataTable {
 /** StarRocks' own database, whose tables it repairs and changes as it needs. */
 export const STATISTICS_DATABASE = '_statistics_';
 
-/** SHOW PROC and ADMIN SHOW list every table, whatever the user's rights on it; information_schema does not. */
+/** Lists all databases. Unlike information_schema, SHOW PROC also shows tables on which the user has no rights. */
 export const SHOW_PROC_DBS = "SHOW PROC '/dbs'";
 
 /** Keeps only the digits of an id, so that no value can leave the quotes of a statement. */
@@ -48,7 +48,7 @@ export function partitionsByReplicas(rows: readonly SqlRow[]): ReadonlyMap<numbe
   for (const row of rows) {
     const columns = new RowColumns("SHOW PROC '/dbs/…/partitions'", row);
     const replicas = columns.number('ReplicationNum');
-    // A partition that grows has several rows.
+    // Collect the names in a set, because StarRocks lists a partition that has grown in several rows.
     found.set(replicas, (found.get(replicas) ?? new Set()).add(columns.text('PartitionName')));
   }
   return found;
@@ -66,7 +66,8 @@ export const widestPartitionOf = (table: DataTable, rows: readonly SqlRow[]): Hi
 });
 
 /**
- * Leaves out replicas that are missing: StarRocks sends their rows without the last two values (MetadataViewer.java).
+ * Returns the statement that lists a table's replicas. It excludes missing replicas, because StarRocks sends their rows
+ * without the last two columns (MetadataViewer.java).
  * @param partitions null for all
  */
 export const replicasStatement = (table: DataTable, partitions: ReadonlySet<string> | null): string =>

@@ -10,7 +10,7 @@ export interface RetryPolicy {
   readonly shouldRetry?: (error: unknown) => boolean | Promise<boolean>;
 }
 
-/** An election takes 2 to 3 s after a stop, 40 to 50 s after a cut (seen). */
+/** Retries long enough for a leader election: 2 to 3 s after a stop, 40 to 50 s after a network cut (observed). */
 export const ELECTION_RETRY: RetryPolicy = { limitMs: 90_000, pauseMs: 500 };
 
 /** An attempt returns this if it is to be repeated. */

@@ -5,7 +5,7 @@ import type { SqlConnection } from './client.ts';
 import { digitsOnly } from './replicas.ts';
 import { noRowsIfGone } from './sql-failure.ts';
 
-/** A committed transaction has chosen its replicas for good, and needs only a majority of them. */
+/** The states of loads that a run waits for. A committed load has fixed its replicas, and needs only most of them. */
 const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
 
 /** Ids of the open transactions, by the id of their database. Each INSERT and each load is one. */
@@ -36,7 +36,7 @@ export interface OperationWatcher {
 
 interface Timing {
   readonly limitMs: number;
-  /** A query that an FE has just planned needs this long to reach its BEs, which then finish it before they exit. */
+  /** The minimum wait. It lets a query that an FE has just planned reach its BEs, which finish it before they exit. */
   readonly leastMs: number;
   readonly pollMs: number;
 }

@@ -22,7 +22,7 @@ const PART = new RegExp(
     /(?<comment>--[^\r\n]*|\/\*[\s\S]*?(?:\*\/|$))/.source,
     /(?<clientComment>#[^\r\n]*)/.source,
     /'[^'\\]*(?:(?:\\[\s\S]|'')[^'\\]*)*(?:'|\\?$)|"[^"\\]*(?:(?:\\[\s\S]|"")[^"\\]*)*(?:"|\\?$)|`[^`]*(?:`|$)/.source,
-    // The longer match wins, and that is the name in `$$a$$b`.
+    // `$$a$$b` is one name and not a function body, because StarRocks' lexer takes the longer match.
     `\\$\\$${LETTER}*?\\$\\$${LETTER}*`,
     /\$\$[\s\S]*?(?:\$\$|$)/.source,
     /(?<end>;|\\[gG])/.source,

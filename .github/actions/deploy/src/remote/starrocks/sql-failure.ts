@@ -21,9 +21,9 @@ export type SqlFault =
   | 'refused';
 
 /**
- * The first match wins. Error numbers do not help: StarRocks sends 1064 for nearly everything, and the number of a
- * missing privilege changed three times. The texts come from fe-core (NodeMgr, SystemInfoService, SystemHandler) and
- * from answers of real FEs.
+ * Maps StarRocks' error texts to faults; the first match wins. Error numbers do not help: StarRocks sends 1064 for
+ * nearly everything, and the number of a missing privilege changed three times. The texts come from fe-core (NodeMgr,
+ * SystemInfoService, SystemHandler) and from answers of real FEs.
  */
 const FAULT_PATTERNS: readonly (readonly [SqlFault, RegExp])[] = [
   ['access-denied', /access denied for user/i],

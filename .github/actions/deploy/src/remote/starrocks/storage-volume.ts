@@ -103,8 +103,8 @@ const clearedProperties = (shown: VolumeShown['shown']): Record<string, string> 
   );
 
 /**
- * StarRocks shows keys only while it uses them. Up to version 0.2.0, this tool gave keys to a volume and left an
- * instance profile on, which wins.
+ * Whether the volume still uses the instance profile although cluster.yaml gives access keys. StarRocks shows keys only
+ * while it uses them. Up to version 0.2.0, this tool set keys but left the profile on, which overrides them.
  */
 const ignoresKeys = (shown: VolumeShown['shown'], { properties, secrets }: VolumeSettings): boolean =>
   'aws.s3.use_instance_profile' in shown &&

@@ -55,7 +55,7 @@ async function put({ host, port, stream }: HttpStream, { database, table, rows, 
     createConnection: () => stream,
     signal,
   });
-  // An error after the answer would end the process.
+  // Send the rows when the server asks. Ignore errors here: an unhandled one after the answer would end the process.
   sent.on('continue', () => sent.end(rows)).on('error', () => undefined);
   try {
     const [response] = (await once(sent, 'response')) as [IncomingMessage];

@@ -7,8 +7,8 @@ import type { LowReplicaTables, SettingValues, StorageDisk, SurveyedVolume } fro
 const REPLICAS_EXPRESSION = "get_json_string(PROPERTIES, '$.replication_num')";
 
 /**
- * Reads the definitions of tables, not their partitions: the leader needs milliseconds for thousands of tables.
- * StarRocks silently leaves out tables on which the user has no right.
+ * Returns the query for tables with one or two replicas. It reads table definitions and not partitions, so it takes
+ * milliseconds for thousands of tables. StarRocks silently leaves out tables on which the user has no right.
  */
 export const lowReplicaTablesStatement = (limit: number): string =>
   `SELECT TABLE_SCHEMA, TABLE_NAME, ${REPLICAS_EXPRESSION} AS REPLICAS FROM information_schema.tables_config WHERE ${REPLICAS_EXPRESSION} IN ('1', '2') AND TABLE_SCHEMA <> '${STATISTICS_DATABASE}' LIMIT ${limit + 1}`;
@@ -28,7 +28,7 @@ export function groupByReplicas(
   return { one_replica: named(1), two_replicas: named(2) };
 }
 
-/** Only root and db_admin surely have a right on every table and storage volume. */
+/** Asks whether the user has the role root or db_admin. Only these are sure to see every table and storage volume. */
 export const SEES_EVERYTHING_SQL = "SELECT is_role_in_session('root'), is_role_in_session('db_admin')";
 
 /** BEs have about a thousand settings each, so only changed ones are read. */
@@ -47,7 +47,8 @@ export function parseChangedBeSettings(rows: readonly SqlRow[]): Record<string, 
 }
 
 /**
- * The BE prints `1` where its default is written as `1.0`, prints lists without blanks, and fills in its own folder.
+ * Whether a BE setting has its default. The texts may differ: the BE prints `1` for a default of `1.0`, prints lists
+ * without blanks, and expands variables for its own folder.
  */
 function isDefaultValue(value: string, written: string): boolean {
   // StarRocks' common.sh sets that variable.
@@ -61,7 +62,7 @@ function isDefaultValue(value: string, written: string): boolean {
 
 const HOME = '${STARROCKS_HOME}';
 
-/** Digits only, so that no value can leave the quotes. */
+/** Returns the statement that lists a BE's disks. Only the id's digits are used, which prevents SQL injection. */
 export const disksStatement = (backendId: string): string => `SHOW PROC '/backends/${backendId.replace(/\D/g, '')}'`;
 
 export const parseStorageDisks = (rows: readonly SqlRow[]): StorageDisk[] =>

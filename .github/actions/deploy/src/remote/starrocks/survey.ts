@@ -127,7 +127,10 @@ export async function surveyMembers(access: SurveyAccess, limits: SurveyLimits =
 
 type Members = Pick<ClusterSurvey, 'led' | 'frontends' | 'backends' | 'compute_nodes'>;
 
-/** Without a leader SHOW hangs or fails, but SHOW PROC tells what the asked FE remembers. */
+/**
+ * Reads the cluster's members. Without a leader, SHOW FRONTENDS hangs or fails, so this falls back to SHOW PROC, which
+ * lists the members that the FE remembers.
+ */
 async function readMembers(reader: SurveyReader): Promise<Members> {
   const shown = await reader.ask('SHOW FRONTENDS');
   const led = shown.known && shown.value.length > 0;
@@ -191,7 +194,7 @@ async function changedGlobals(reader: SurveyReader): Promise<Known<SettingValues
   });
 }
 
-/** A list that ends at the limit may lack the one setting that matters. */
+/** Returns the BEs' settings, or unknown if the answer hit the row limit and so may lack an important setting. */
 const beSettingsIfComplete = (answer: Known<SqlRow[]>, limit: number): ClusterSurvey['be_settings'] =>
   answer.known && answer.value.length >= limit
     ? unknown(`the BEs have more than ${limit} settings of their own`)
@@ -233,7 +236,7 @@ async function settingsOfFes(
       return [host, answer];
     }),
   );
-  // Behind a tunnel, the FE has another address than the one that was asked.
+  // If no FE is listed under the address that was asked, as behind a tunnel, add its settings under that address.
   const named = frontends.some(({ host }) => host === access.host);
   return Object.fromEntries(named ? asked : [[access.host, own], ...asked]);
 }

@@ -226,7 +226,10 @@ export async function observeScarceTablets(
   return Object.fromEntries(ids.map(id => [id, counts.reduce((sum, one) => sum + (one[id] ?? 0), 0)]));
 }
 
-/** Only the partitions tell how many replicas there should be. */
+/**
+ * Counts, for each of these BEs, the table's tablets that would have too few healthy replicas without that BE. Reads
+ * the partitions first, because each has its own wanted number of replicas.
+ */
 async function countScarceInTable(
   sql: SqlConnection,
   table: DataTable,

@@ -2,7 +2,7 @@ import { parseRowTime } from '../../planner/world/liveness.ts';
 import type { BackendRow } from '../../planner/world/world.ts';
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows, type SqlRow } from './rows.ts';
 
-/** Up to 4.0, SHOW prints times in the session's time zone; 4.1 always prints UTC+8 (seen). */
+/** Makes SHOW print times in UTC. This works up to StarRocks 4.0; 4.1 always prints UTC+8 (observed). */
 export const SESSION_IN_UTC = "SET time_zone = '+00:00'";
 
 /** Time zones differ by multiples of a quarter of an hour. */

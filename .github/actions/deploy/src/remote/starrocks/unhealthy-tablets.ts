@@ -59,7 +59,10 @@ async function readTable(sql: SqlConnection, table: Omit<DataTable, 'materialize
   return { partitions, bad: new Set(bad.map(row => row['ReplicaId'])) };
 }
 
-/** The leader lists the tablets that it found when anybody last asked for '/statistic' (StatisticProcDir.java). */
+/**
+ * Returns the ids of the unhealthy tablets. Queries '/statistic' first, because only that query refreshes the leader's
+ * list for each database (StatisticProcDir.java).
+ */
 async function unhealthyIds(sql: SqlConnection): Promise<Set<string>> {
   const ids = new Set<string>();
   for (const { DbId: id = '', UnhealthyTabletNum: count } of await sql.query("SHOW PROC '/statistic'")) {
@@ -96,7 +99,7 @@ function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'v
 export async function readCloneError(sql: SqlConnection): Promise<string | null> {
   const rows = await sql.query("SHOW PROC '/cluster_balance/pending_tablets'");
   const messages = rows.map(row => row['ErrMsg']?.trim() ?? '').filter(message => message !== '');
-  // They differ in the ids that they name.
+  // Group the messages without their numbers, because the same error names different ids each time.
   const kinds = [...groupBy(messages, message => message.replace(/\d+/g, '')).values()];
   return kinds.toSorted((a, b) => b.length - a.length)[0]?.[0] ?? null;
 }

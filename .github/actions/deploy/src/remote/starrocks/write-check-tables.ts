@@ -56,7 +56,10 @@ export async function sendWriteCheckStatement(
   for (const text of textsOf(statement, user)) await sql.query(text);
 }
 
-/** Returns whether a run has left its rows behind. @throws SqlFailure */
+/**
+ * Whether the database for test writes exists, as it does if an earlier run did not clean up.
+ * @throws SqlFailure
+ */
 export const hasWriteCheckDatabase = async (sql: SqlConnection): Promise<boolean> =>
   (await sql.query(`SHOW DATABASES LIKE '${WRITE_CHECK_DATABASE}'`)).length > 0;
 

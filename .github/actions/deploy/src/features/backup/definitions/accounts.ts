@@ -33,7 +33,7 @@ export interface Accounts {
   readonly roles: readonly SqlRole[];
   readonly users: readonly SqlUser[];
   readonly grants: readonly Grant[];
-  /** Rights that no statement can give again. */
+  /** Grants that a restore cannot recreate, in the words of SHOW GRANTS. */
   readonly otherRights: readonly string[];
 }
 
@@ -48,7 +48,7 @@ export interface LoginSettings {
 
 export const NO_ACCOUNTS: Accounts = { roles: [], users: [], grants: [], otherRights: [] };
 
-/** Of the built-in roles, only this one takes grants. */
+/** The only built-in role to which privileges can be granted. */
 const PUBLIC_ROLE = 'public';
 
 const valueOrNull = (text = 'NULL'): string | null => (text === 'NULL' || text === '' ? null : text);
@@ -86,7 +86,7 @@ function loginOf({ Password: password, AuthPlugin: named, UserForAuthPlugin: as 
 const NATIVE = 'mysql_native_password';
 
 /**
- * Closes the session of `sql`, so nothing else may use it meanwhile.
+ * Reads the default roles and properties of users. Closes the session of `sql`, so nothing else may use it meanwhile.
  * @throws SqlFailure
  */
 export async function readLoginSettings(
@@ -108,12 +108,15 @@ export async function readLoginSettings(
   return found;
 }
 
-/** StarRocks shows default roles nowhere but in a session of the user. That needs the privilege IMPERSONATE. */
+/**
+ * Returns the roles that are active when the user logs in, or null if they cannot be read. StarRocks shows them only in
+ * a session of that user, so this impersonates the user, which needs the privilege IMPERSONATE.
+ */
 async function rolesAtLogin(sql: Pick<ClusterSql, 'query' | 'close'>, user: UserName): Promise<string[] | null> {
   try {
     await sql.query(`EXECUTE AS ${userIdentitySql(user)} WITH NO REVERT`);
     const [{ who, roles = '' } = {}] = await sql.query('SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles');
-    // If the connection broke between the two statements, these are the roles of this run's own user.
+    // Check who answered: after a reconnect between the two statements, the roles would be those of the deploy user.
     return who === userIdentitySql(user) ? roles.split(/, */) : null;
   } catch (error) {
     if (!isSqlRefusal(error)) throw error;
@@ -172,7 +175,10 @@ export function grantChanges(wanted: Accounts, present: Accounts): DefinitionCha
     .map(statement => ({ what: statement, statements: [statement] }));
 }
 
-/** Activates only roles that are known to have been default roles. Existing users also keep their current ones. */
+/**
+ * Returns the changes that restore users' properties and default roles. A role becomes a default role only if the
+ * backup recorded it as one, and existing users also keep their current default roles.
+ */
 export function loginSettingChanges(
   wanted: readonly LoginSettings[],
   present: readonly LoginSettings[],
@@ -194,7 +200,10 @@ export function loginSettingChanges(
   });
 }
 
-/** Only root may alter root, and early releases of 3.3 have no other property than this one. */
+/**
+ * Returns the statement that sets a user's property. `max_user_connections` uses SET PROPERTY, because only root may
+ * run ALTER USER on root, and because it is the only property in early releases of 3.3.
+ */
 const propertyStatement = (user: UserName, key: string, value: string): string =>
   key === 'max_user_connections'
     ? `SET PROPERTY FOR ${sqlLiteral(user.name)} ${propertyList({ [key]: value })}`

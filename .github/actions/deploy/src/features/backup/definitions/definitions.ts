@@ -42,19 +42,25 @@ export const unreadDefinitionText = ({ what, why }: UnreadDefinition): string =>
 /** Runs `read`. If StarRocks refuses, returns `otherwise`, so that the caller can continue. */
 type Attempt = <T>(about: NameOnlyObject, otherwise: T, read: () => Promise<T>) => Promise<T>;
 
-/** @param untold the list to which refusals are appended */
+/**
+ * Returns a function that runs a read and, if StarRocks refuses it, records the refusal instead of throwing.
+ * @param untold the list to which refusals are appended
+ */
 export const collectingRefusals =
   (untold: UnreadDefinition[]): Attempt =>
   (about, otherwise, read) =>
     read().catch(error => {
       if (!isSqlRefusal(error)) throw error;
-      // Somebody has dropped it meanwhile.
+      // An object that no longer exists was dropped during the backup, so do not report it as unreadable.
       const isGone = about.database !== undefined && error.fault === 'does-not-exist';
       if (!isGone) untold.push({ ...about, why: sqlRefusalReason(error) });
       return otherwise;
     });
 
-/** Closes the session of `sql` several times, so nothing else may use it meanwhile. */
+/**
+ * Reads the users, grants, views and settings that StarRocks' snapshots omit. Closes the session of `sql` several
+ * times, so nothing else may use it meanwhile.
+ */
 export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>): Promise<ClusterDefinitions> {
   const untold: UnreadDefinition[] = [];
   const attempt = collectingRefusals(untold);
@@ -120,7 +126,10 @@ export async function readNameOnlyObjects(
   return found;
 }
 
-/** An object of which a backup has only the name, because StarRocks hides its secrets or would start it at once. */
+/**
+ * An object that a backup records only by name, and that a person must recreate: StarRocks hides its secrets, or would
+ * start it as soon as it is created.
+ */
 interface NameOnlyObject {
   /** The name in messages, such as `the pipe sales.from_s3`. */
   readonly what: string;
@@ -128,7 +137,7 @@ interface NameOnlyObject {
   readonly database?: string;
 }
 
-/** One reader for each kind of object. */
+/** For each kind of object that a backup records only by name, the function that lists those objects. */
 export const NAME_ONLY_READERS: Readonly<Record<string, (sql: Queryable) => Promise<NameOnlyObject[]>>> = {
   'external catalogs': async sql =>
     (await sql.query('SHOW CATALOGS')).flatMap(({ Catalog: name, Type: type }) =>
@@ -139,7 +148,7 @@ export const NAME_ONLY_READERS: Readonly<Record<string, (sql: Queryable) => Prom
   'scheduled tasks': async sql =>
     (await sql.query('SELECT TASK_NAME, SCHEDULE, `DATABASE`, DEFINITION FROM information_schema.tasks')).flatMap(
       ({ TASK_NAME: name = '', SCHEDULE: schedule = '', DATABASE: database = '', DEFINITION: text }) =>
-        // A materialized view makes its own task.
+        // Skip tasks that are not periodic, and tasks of materialized views, which create their own.
         !schedule.startsWith('PERIODICAL') || /^mv-\d+$/.test(name)
           ? []
           : { what: `the task ${name} (${schedule}: ${text})`, ...(database !== '' && { database }) },
@@ -150,7 +159,10 @@ export const NAME_ONLY_READERS: Readonly<Record<string, (sql: Queryable) => Prom
     ),
 };
 
-/** Functions can be restored only with the snapshot of a whole database, and only from StarRocks 3.4 on. */
+/**
+ * Lists a database's functions by name. StarRocks restores them only with the snapshot of a whole database, and only
+ * from 3.4 on.
+ */
 const readFunctions = async (sql: Queryable, database: string): Promise<NameOnlyObject[]> =>
   (await sql.query(`SHOW FUNCTIONS FROM ${sqlName(database)}`)).map(row => ({
     what: `the function ${database}.${Object.values(row)[0]}`,

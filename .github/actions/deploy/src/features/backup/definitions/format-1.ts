@@ -3,17 +3,20 @@ import { LOCKED_PASSWORD_HASH } from './accounts.ts';
 import { lockedUserNotes } from './apply-definitions.ts';
 import { type DefinitionChange, type Queryable, refusedChangeText, sendChanges } from './send-changes.ts';
 
-/** A backup of format 1 holds its definitions as SQL text, exactly as StarRocks displayed them. */
+/** Splits the SQL text in which a backup of format 1 holds its users, grants and views, as StarRocks displayed them. */
 const statementsIn = (text: string): string[] =>
   // Strip the comments that precede a statement.
   splitStatements(text).statements.map(({ sql }) => sql.replace(/^(--[^\n]*\n|\s)+/, ''));
 
 const firstLine = (statement: string): string => statement.split('\n', 1)[0] ?? '';
 
-/** The text of a routine load has no offsets, and would make the digit 0 the CSV escape character. */
+/**
+ * Whether a statement creates a routine load. These are never sent: the saved text has no offsets, and would make the
+ * digit 0 the CSV escape character.
+ */
 const isLoad = (statement: string): boolean => /^CREATE ROUTINE LOAD /.test(statement);
 
-/** Every cluster has root already, and only root may run these statements. */
+/** Whether a statement sets up root. These are skipped: every cluster has root already, and only root may run them. */
 const isAboutRoot = (statement: string): boolean =>
   /^(CREATE USER IF NOT EXISTS|GRANT 'root' TO|SET DEFAULT ROLE ALL TO) 'root'@'%'/.test(statement);
 
@@ -31,7 +34,7 @@ export async function sendFormat1Statements(sql: Queryable, text: string): Promi
   const before = new Set((await sql.query('SHOW ALL AUTHENTICATION')).map(({ UserIdentity: user }) => user));
   const changes = all.filter(one => !isLoad(one)).map(one => ({ what: firstLine(one), statements: [one] }));
   const first = await sendChanges(sql, changes);
-  // The text has grants before the objects that they refer to, so send refused grants again.
+  // Send refused grants a second time: the saved SQL lists grants before the objects that they refer to.
   const refused = [...first.filter(one => !isGrant(one)), ...(await sendChanges(sql, first.filter(isGrant)))];
   const sent = all.filter(one => !refused.some(({ statements }) => statements.includes(one)));
   const withPassword = sent.filter(one => one.endsWith(` AS '${LOCKED_PASSWORD_HASH}'`));

@@ -35,7 +35,7 @@ export interface Grant {
 export interface ParsedGrants {
   readonly roles: readonly string[];
   readonly grants: readonly Grant[];
-  /** Rows whose meaning is not certain, or that are about an external catalog, in StarRocks' words. */
+  /** Output of SHOW GRANTS that is ambiguous or is about an external catalog, and so is kept only as text. */
   readonly others: readonly string[];
 }
 
@@ -59,7 +59,8 @@ export function parseGrantRows(rows: readonly SqlRow[], to: Grantee): ParsedGran
   const rights = { roles: [] as string[], grants: [] as Grant[], others: [] as string[] };
   for (const { Grants: text = '', Catalog: catalog = '' } of rows) {
     const roles = /^GRANT '(\w+(?:', '\w+)*)' TO /.exec(text)?.[1];
-    // The text omits its catalog. Sent as a statement, it would apply to StarRocks' internal tables.
+    // Keep a grant on an external catalog only as text. SHOW GRANTS omits the catalog from the statement, so sending it
+    // would grant rights on StarRocks' internal tables.
     const isExternal = !/^(NULL|default(_catalog)?)?$/.test(catalog);
     const grants = isExternal ? null : readGrants(text, to);
     if (roles !== undefined) rights.roles.push(...roles.split("', '"));
@@ -75,12 +76,15 @@ function readGrants(text: string, to: Grantee): Grant[] | null {
   const [, list = '', object = '', option] = GRANT.exec(text) ?? [];
   const privileges = list.split(', ');
   const on = object === 'ALL DATABASES' ? databasesOrPipes(privileges) : readTarget(object);
-  // In a statement, `*` means every table, even when quoted.
+  // Give up on an object named `*`: in a GRANT statement, `*` means every table, even when quoted.
   if (on === null || on.name === '*') return null;
   return privileges.map(privilege => ({ privilege, on, to, mayPassOn: option !== undefined }));
 }
 
-/** StarRocks also writes ALL DATABASES for all pipes. Both have the privileges ALTER and DROP. */
+/**
+ * Decides from the privileges whether ALL DATABASES means databases or pipes, because SHOW GRANTS prints it for both.
+ * Returns null if that is unclear: both have the privileges ALTER and DROP.
+ */
 function databasesOrPipes(privileges: readonly string[]): GrantTarget | null {
   if (privileges.includes('USAGE')) return { kind: 'ALL PIPES' };
   return privileges.some(one => /^CREATE /.test(one)) ? { kind: 'ALL DATABASES' } : null;
@@ -88,7 +92,10 @@ function databasesOrPipes(privileges: readonly string[]): GrantTarget | null {
 
 const IN_DATABASES = 'ALL (?:TABLES|VIEWS|MATERIALIZED VIEWS|FUNCTIONS|PIPES)';
 
-/** The forms of toString in StarRocks' *PEntryObject.java. The name of a database has no dot and no blank. */
+/**
+ * Patterns for the object of a grant as SHOW GRANTS prints it (toString in StarRocks' *PEntryObject.java). The name of
+ * a database has no dot and no blank.
+ */
 const TARGETS = [
   '(?<kind>SYSTEM|ALL (?:CATALOGS|USERS|RESOURCES|RESOURCE GROUPS|GLOBAL FUNCTIONS|STORAGE VOLUMES|WAREHOUSES))',
   `(?<kind>${IN_DATABASES}) IN ALL DATABASES`,

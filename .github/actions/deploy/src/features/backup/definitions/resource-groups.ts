@@ -2,7 +2,7 @@ import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quo
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import type { DefinitionChange, Queryable } from './send-changes.ts';
 
-/** Says which queries belong to a group. `db` and `query_type` may have several values. */
+/** A rule that assigns queries to a resource group. `db` and `query_type` may have several values. */
 export type Classifier = Readonly<Record<string, readonly string[]>>;
 
 export interface ResourceGroup {
@@ -12,7 +12,7 @@ export interface ResourceGroup {
   readonly classifiers: readonly Classifier[];
 }
 
-/** Only VERBOSE shows the CPU share, which StarRocks requires to create a group. */
+/** Reads all resource groups. It uses VERBOSE, which alone shows the CPU share that CREATE RESOURCE GROUP requires. */
 export async function readResourceGroups(sql: Queryable): Promise<ResourceGroup[]> {
   // A group has one row for each classifier.
   const rows = await sql.query('SHOW VERBOSE RESOURCE GROUPS ALL');
@@ -27,13 +27,13 @@ export async function readResourceGroups(sql: Queryable): Promise<ResourceGroup[
 const UNSET = /^\w+=(null|0|)$|^spill_mem_limit_threshold=100%$|^type=NORMAL$|^mem_pool=default_mem_pool$/i;
 
 function propertiesOf({ name, id: _id, classifiers: _classifiers, ...columns }: SqlRow): Record<string, string> {
-  // The weight of StarRocks' own group is the number of cores of the machines.
+  // Leave out the `cpu_weight` of StarRocks' default group: StarRocks derives it from the machines' cores.
   const isOfMachines = (key: string): boolean => name === 'default_wg' && key === 'cpu_weight';
   const set = Object.entries(columns).filter(([key, value]) => !UNSET.test(`${key}=${value}`) && !isOfMachines(key));
   return Object.fromEntries(set.map(([key, value]) => [key, rounded(value)]));
 }
 
-/** StarRocks shows 7% as 7.000000000000001%. */
+/** Rounds away floating-point noise: StarRocks shows 7% as 7.000000000000001%. */
 const rounded = (value: string): string =>
   value.replace(/^[\d.]+(?=%$)/, number => String(Number(Number(number).toFixed(6))));
 
@@ -54,11 +54,11 @@ function readClassifier(text: string): Classifier {
   return Object.fromEntries(rules);
 }
 
-/** StarRocks' own groups have a classifier without a rule. */
+/** Whether a classifier can match any query. StarRocks' built-in groups have one without a rule, which cannot. */
 const canMatch = (classifier: Classifier): boolean =>
   Object.keys(classifier).length > 0 && classifier['db']?.length !== 0;
 
-/** Returns the group without its rules for other databases than these. */
+/** Returns the resource group with its classifiers reduced to the wanted databases. */
 export const groupLimitedToDatabases = (
   group: ResourceGroup,
   isWanted: (database: string) => boolean,

@@ -5,7 +5,8 @@ import type { TableName } from './table-settings.ts';
 type Properties = Readonly<Record<string, string>>;
 
 /**
- * A restore never creates a routine load: a new job runs at once, and only the user knows the topic's current state.
+ * A routine load as a backup records it. A restore never recreates one: a new job would run at once, and only the user
+ * knows the topic's current state.
  */
 export interface RoutineLoad extends TableName {
   readonly name: string;
@@ -50,10 +51,11 @@ async function readJob(sql: Queryable, { database, table, name }: TableName & { 
   return { clauses: clauses.trim(), properties: pairsIn(properties), kafka: pairsIn(kafka) };
 }
 
-/** Each property is on its own line, and StarRocks escapes nothing in a value. */
+/** Parses a job's properties line by line. Each is on its own line, and StarRocks escapes nothing in a value. */
 function pairsIn(text: string): Properties {
   const pairs = [...text.matchAll(/^"([^"]+)"="(.*?)"(?=,\n"|\n\))/gms)].map(([, key = '', value = '']) => {
-    // StarRocks shows the number of the character, and CREATE would take its first digit for the character.
+    // Turn a character code back into its character: StarRocks shows `enclose` and `escape` as numbers, and CREATE
+    // ROUTINE LOAD would take the first digit for the character.
     const isByte = /^(enclose|escape)$/.test(key) && /^\d+$/.test(value);
     return [key, isByte ? String.fromCharCode(Number(value)).replace('\0', '') : value];
   });

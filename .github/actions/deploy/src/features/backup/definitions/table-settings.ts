@@ -35,7 +35,7 @@ export async function showCreateTable(sql: Queryable, { database, table }: Table
   return text;
 }
 
-/** Each property is on its own line, and StarRocks escapes nothing in a value. */
+/** Reads a table's properties line by line. Each is on its own line, and StarRocks escapes nothing in a value. */
 async function readProperties(sql: Queryable, table: TableName): Promise<Properties> {
   const text = await showCreateTable(sql, table);
   const lines = text.slice(text.lastIndexOf('\nPROPERTIES (')).matchAll(/^"([\w.]+)" = "(.*?)"(?=,\n"|\n\))/gms);
@@ -81,7 +81,10 @@ export const suspendedExpiryNotes = (table: TableName, expiry: PartitionExpiry):
     return `${table.database}.${table.table} keeps its old partitions${more}. To start ${key.split('.')[0]} again: ${start};`;
   });
 
-/** Replicas come first, because StarRocks cannot change them once a table is in a colocation group. */
+/**
+ * Returns the changes that restore a table's settings. The number of replicas is set first, because StarRocks cannot
+ * change it once a table is in a colocation group.
+ */
 export function tableSettingChanges(
   wanted: TableSettings,
   now: Pick<TableSettings, 'replicas' | 'colocation'>,

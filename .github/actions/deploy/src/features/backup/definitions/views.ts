@@ -17,11 +17,14 @@ const isExternal = ({ type }: ViewDefinition): boolean => !type.endsWith('VIEW')
 export const viewName = (view: ViewDefinition): string =>
   `the ${isExternal(view) ? 'external table' : view.type.toLowerCase().replace('_', ' ')} ${view.database}.${view.table}`;
 
-/** StarRocks shows a password as nothing, or as asterisks. */
+/** Whether StarRocks has hidden a password in the CREATE statement, by showing it as empty or as asterisks. */
 export const hasHiddenPassword = (view: ViewDefinition): boolean =>
   isExternal(view) && /"password" = ""|" = "[^"\n]*\*{3}[^"\n]*"/.test(view.text);
 
-/** @param backends how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more */
+/**
+ * Returns the change that creates a view.
+ * @param backends how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more
+ */
 export function createViewChange(view: ViewDefinition, backends: number): DefinitionChange {
   const text = view.text
     .replace(/;\s*$/, '')

@@ -52,7 +52,10 @@ export class BackupBucket {
     return this.#client.write(`${this.#folder}${name}`, content);
   }
 
-  /** @param name as for `write` */
+  /**
+   * Returns the text of an object.
+   * @param name as for `write`
+   */
   async read(name: string): Promise<string> {
     return (await this.readBytes(name)).toString('utf8');
   }
@@ -143,7 +146,7 @@ export class BackupBucket {
     if (saved !== null && text !== copy) return { manifest: saved, fault };
     const manifest = parseBackupManifest(text ?? '');
     if (manifest !== null || isOfLaterRelease(text ?? copy ?? '')) return { manifest, fault: null };
-    // Another run may have retired it meanwhile.
+    // List the folder again before calling the manifest lost: another run may have deleted the backup meanwhile.
     const left = await this.names(`${name}/`);
     const isGone = !hasBackup(object => left.includes(`${name}/${object}`));
     return isGone
@@ -183,7 +186,10 @@ export class BackupBucket {
     }
   }
 
-  /** Without its `__info` files, StarRocks restores nothing of a snapshot, so they go first. */
+  /**
+   * Deletes a snapshot's objects. Its `__info` files go first, so that StarRocks cannot restore a half-deleted
+   * snapshot.
+   */
   async deleteSnapshot(snapshot: string): Promise<void> {
     for (const begin of ['__info', '']) {
       for await (const page of this.snapshotObjects(snapshot, begin))
@@ -197,7 +203,7 @@ const hasBackup = (has: (object: string) => boolean): boolean =>
   has(BACKUP_OBJECTS.manifest) ||
   (!has(BACKUP_OBJECTS.deleted) && [BACKUP_OBJECTS.copy, BACKUP_OBJECTS.done, BACKUP_OBJECTS.proof].some(has));
 
-/** A damage mark counts even if its content cannot be read. */
+/** Parses a backup's damage mark. The backup counts as damaged even if the mark's content cannot be read. */
 function readDamage(text: string): BackupDamage {
   try {
     const { why, by } = JSON.parse(text);

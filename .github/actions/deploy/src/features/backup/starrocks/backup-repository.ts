@@ -67,7 +67,7 @@ export async function recreateRepository(
     );
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
-    // The statement was sent twice, because the first answer was lost.
+    // The repository exists, which is fine: the first answer was lost, so the statement was sent twice.
     if (error.fault === 'already-exists') return;
     throw error.without(Object.values(settings.secrets ?? {}));
   }

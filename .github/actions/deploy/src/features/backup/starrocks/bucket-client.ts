@@ -150,7 +150,8 @@ export class BucketClient {
 
   async #ask(request: Request): Promise<StorageResponse> {
     const { pausesMs = SHORT_RETRY_PAUSES_MS, signal } = this.#options;
-    // Until the bucket has answered once, a wrong endpoint is likelier than a transient failure.
+    // Retry only briefly until the bucket has answered once: a wrong endpoint is then likelier than a transient
+    // failure.
     const hasAnswered = this.#address !== null;
     for (const ms of hasAnswered ? pausesMs : SHORT_RETRY_PAUSES_MS) {
       const answer = await this.#askMachines(request).catch(error => {

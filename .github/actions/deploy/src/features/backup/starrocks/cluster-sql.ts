@@ -36,7 +36,7 @@ export class ClusterSql {
   }
 
   /**
-   * Waits while no FE leads or answers, so the statement may arrive twice.
+   * Sends a statement, and retries while no FE leads or answers, so the statement may arrive twice.
    * @throws DeployError if StarRocks refuses, or after the limit of `retry` without an answer
    */
   query(statement: string): Promise<SqlRow[]> {
@@ -87,7 +87,10 @@ export class ClusterSql {
     return connectToAny(leaderFirst, fe => this.#logIn(fe), { isFinal: isPasswordError });
   }
 
-  /** The settings are part of the login, so that an FE which hangs on them is passed over. */
+  /**
+   * Logs in to an FE and sets the session's variables. They are part of the login, so that an FE which hangs on a SET
+   * is skipped like one that refuses the login.
+   */
   async #logIn(fe: MachineRoute): Promise<SqlConnection> {
     const { sql } = await logInToFe(sqlAccessTo(fe, this.#options));
     // Without a limit of its own, StarRocks goes on with a query that nobody waits for any more.

@@ -115,17 +115,20 @@ const refusedUpload = (why: string): DeployError =>
     hint: BUCKET_HINT,
   });
 
-/** The bytes of a backup that were in the bucket at one moment. */
+/** One measurement of an upload: how many bytes of the backup were in the bucket at one moment. */
 export interface UploadReading {
   readonly ms: number;
   readonly bytes: number;
 }
 
-/** A small upload ends before the first reading. */
+/** The number of polls between two measurements of the upload. A small upload ends before the first one. */
 const POLLS_PER_READING = 10;
-/** The pause after a reading is this many times as long as the reading: a million objects are a thousand requests. */
+/**
+ * The pause after measuring the upload is this many times as long as the measurement took. Measuring lists the bucket,
+ * and a million objects take a thousand requests.
+ */
 const PAUSE_FACTOR = 20;
-/** The number of readings over which the upload rate is averaged. */
+/** The number of measurements over which the upload rate is averaged. */
 const WINDOW = 20;
 
 /** Measures how much of a backup the bucket has. StarRocks only tells how many tablets are left. */
@@ -146,14 +149,15 @@ class UploadMeter {
     return this.#readings.at(-1)?.bytes ?? 0;
   }
 
-  /** The progress as text; null before the first reading. */
+  /** The progress as text; null before the first measurement. */
   get text(): string | null {
     return uploadProgressText(this.#readings, this.#expected);
   }
 
   /**
-   * Takes a reading if one is due.
-   * @param stillMs for how long nothing was seen to move: a large tablet shows its progress only in the bucket
+   * Measures the upload if a measurement is due.
+   * @param stillMs for how long no progress was seen. A long stall makes measurements more frequent, because a large
+   * tablet shows its progress only in the bucket
    */
   async measure(copies: readonly DatabaseCopy[], stillMs: number): Promise<void> {
     const { pace } = this.#to;

@@ -39,7 +39,7 @@ export interface CopyContext extends JobContext {
 
 export interface JobPolling {
   readonly pollMs: number;
-  /** A job that shows an error and no progress for so long will not succeed. */
+  /** How long a job may show an error and no progress before it counts as failed. */
   readonly stillMs: number;
 }
 
@@ -128,7 +128,7 @@ export class DatabaseCopy {
     try {
       await work();
     } catch (error) {
-      // Somebody may have dropped it meanwhile.
+      // Fail only this database if StarRocks refuses the statement: somebody may have dropped the database meanwhile.
       if (error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.fault))
         this.end = { error: notCopiedError(this.database, starrocksMessageClause(error.message)) };
       else if (error instanceof DeployError && error.problem.code === 'E_BACKUP') this.end = { error };
@@ -136,7 +136,7 @@ export class DatabaseCopy {
     }
   }
 
-  /** StarRocks runs one job of a database at a time. */
+  /** Waits for any other backup job of this database, because StarRocks runs only one at a time. */
   async #awaitTurn(stillMs: number): Promise<void> {
     const row = this.#row;
     this.isDue = row === undefined || !isJobRunning(row);
@@ -154,7 +154,8 @@ export class DatabaseCopy {
   async #follow(begun: StartedSnapshot, stillMs: number): Promise<void> {
     const row = this.#row;
     const now = row?.['SnapshotName'] === begun.snapshot ? jobProgress(row, stillMs >= this.#to.pace.stillMs) : null;
-    // StarRocks remembers only the last job of a database, so the bucket may have the snapshot all the same.
+    // If the job is no longer shown, look for its snapshot in the bucket: StarRocks remembers only a database's last
+    // job.
     if (row === undefined || now === null)
       return this.#finish(begun, 'another backup or a restore has taken its place');
     if (now.kind === 'finished') return this.#finish(begun, 'the bucket does not have it');

@@ -86,7 +86,7 @@ export interface MissingData {
 
 /** The reason why a backup cannot be trusted. */
 export interface BackupDamage {
-  /** A clause. */
+  /** The reason, as a clause for messages. */
   readonly why: string;
   /**
    * How the damage was found. `check`: by a file check; it clears when the objects are back. `restore`: by a restore;
@@ -147,7 +147,7 @@ export const isBackupName = (name: string): boolean => /^\d{8}T\d{6}Z$/.test(nam
 export const snapshotNamesOf = ({ databases }: BackupManifest): string[] =>
   Object.values(databases).map(({ snapshot }) => snapshot);
 
-/** Repositories have names without hyphens. */
+/** Returns the name of the cluster's backup repository in StarRocks, which allows no hyphens. */
 export const repositoryName = (cluster: string): string => `backup_${cluster.replaceAll('-', '_')}`;
 
 /** Replaces a manifest that is lost along with its copy. The contents of that backup are unknown. */
@@ -180,7 +180,7 @@ export function parseBackupManifest(text: string): BackupManifest | null {
   }
 }
 
-/** The databases that a backup is asked for; undefined for all. */
+/** The databases that the user chose to back up; undefined for all. */
 export type DatabaseChoice = readonly string[] | undefined;
 
 /** Whether a backup of the databases `has` includes all the databases `wanted`. */

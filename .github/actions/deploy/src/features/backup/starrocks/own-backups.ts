@@ -16,7 +16,7 @@ export interface ClusterIdentity {
   readonly frontends: readonly Pick<FrontendRow, 'name' | 'host'>[] | null;
 }
 
-/** Takes the cluster id from the FEs' rows, or else from the machines' disks. */
+/** Returns a cluster's identity. The cluster id comes from SHOW FRONTENDS, or else from the machines' disks. */
 export function clusterIdentity(frontends: readonly FrontendRow[] | null, hosts: World['hosts']): ClusterIdentity {
   const stored = Object.values(hosts).flatMap(machine =>
     machine.known
@@ -33,14 +33,14 @@ export const markForeignBackups = (all: readonly Backup[], cluster: ClusterIdent
   all.map(one => (isOwn(one, cluster) ? one : { ...one, foreign: true }));
 
 /**
- * A backup of format 1 has no cluster id. It is this cluster's if the FE that supplied its metadata is a member now,
- * and had joined before the backup began.
+ * Whether this cluster made the backup. A backup of format 1 has no cluster id: it counts as this cluster's if the FE
+ * that supplied its metadata is a member now, and had joined before the backup began.
  */
 function isOwn(backup: Backup, { id, frontends }: ClusterIdentity): boolean {
   if (backup.cluster_id !== undefined) return backup.cluster_id === id;
   if (frontends === null) return true;
   const { host: from } = backup.metadata ?? {};
-  // The name of a backup is cut to seconds.
+  // Add a second, because the start time in a backup's name is rounded down to seconds.
   const begun = backupStartTime(backup).getTime() + 1000;
   return frontends.some(({ name, host }) => (from === undefined || host === from) && joinedAt(name) < begun);
 }

@@ -65,6 +65,6 @@ export async function readPartitions(sql: ClusterSql, database: string): Promise
   );
 }
 
-/** 4.1 shows a plain number, and 3.5 one with a unit. */
+/** Parses a size. StarRocks 4.1 shows a plain number, and 3.5 a number with a unit. */
 const bytesIn = (size: string): number =>
   /^\d+$/.test(size) ? Number(size) : (parseShownBytes(size.toUpperCase()) ?? 0);

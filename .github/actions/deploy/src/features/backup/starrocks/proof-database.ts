@@ -15,7 +15,7 @@ interface ProofContext {
   readonly beatMs: number;
 }
 
-/** A record in the bucket that says that a run created a proof database, and which tables it restored there. */
+/** A record in the bucket that names the temporary database of a test restore, and the tables restored into it. */
 interface ProofRecord {
   readonly tables: readonly string[];
   /** A counter that rises while the run is alive. */
@@ -25,7 +25,7 @@ interface ProofRecord {
 const FOLDER = 'proofs/';
 const recordName = (database: string): string => `${FOLDER}${database}.json`;
 
-/** Whether this is a temporary database for proving a backup. No user would choose such a name. */
+/** Whether this is the temporary database of a test restore. No user would choose such a name. */
 export const isProofDatabase = (name: string): boolean => /^backup_proof_[0-9a-f]{24}$/.test(name);
 
 /**
@@ -41,7 +41,7 @@ export async function withProofDatabase<T>(
   const database = `backup_proof_${randomBytes(12).toString('hex')}`;
   const tell = (beat: number) =>
     bucket.write(recordName(database), JSON.stringify({ tables, beat } satisfies ProofRecord));
-  // Without this record, no later run would drop the database.
+  // Write the record to the bucket first: if this run is killed, a later run needs the record to drop the database.
   await tell(0);
   let beat = 0;
   let told: Promise<unknown> = Promise.resolve();
@@ -54,7 +54,8 @@ export async function withProofDatabase<T>(
     return dropProofDatabase(database, tables, means);
   };
   try {
-    // Not IF NOT EXISTS: only what this run has made may be deleted. The statement may arrive twice.
+    // No IF NOT EXISTS, because this run may drop only a database that it created. "Already exists" is tolerated,
+    // because a retry can send the statement twice.
     await sql.query(`CREATE DATABASE ${sqlName(database)}`).catch(error => {
       if (!(error instanceof SqlFailure) || error.fault !== 'already-exists') throw error;
     });
@@ -70,7 +71,7 @@ export async function withProofDatabase<T>(
 const MISSED_BEATS_LIMIT = 4;
 
 /**
- * Drops the proof databases that killed runs left behind.
+ * Drops the temporary databases of test restores that killed runs left behind.
  * @returns a sentence for each one that could not be dropped
  */
 export async function dropAbandonedProofDatabases(
@@ -100,7 +101,10 @@ async function readRecords(bucket: BackupBucket): Promise<ReadonlyMap<string, st
   return found;
 }
 
-/** @returns the reason why the database could not be dropped; null if it is gone */
+/**
+ * Drops the temporary database of a test restore.
+ * @returns the reason why the database could not be dropped; null if it is gone
+ */
 async function dropProofDatabase(
   database: string,
   tables: readonly string[],

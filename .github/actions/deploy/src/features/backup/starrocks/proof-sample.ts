@@ -18,14 +18,15 @@ export interface SamplePartition {
   readonly unchanged: boolean;
 }
 
-/** A proof restores no more than this, unless each partition is larger. */
+/** A test restore restores no more bytes than this, unless every partition is larger. */
 const ENOUGH_BYTES = 4 * 2 ** 30;
 const MAX_TABLES = 5;
-/** The share of the fullest BE's free space that a proof may use. */
+/** The share of the fullest BE's free space that a test restore may use. */
 const MAX_SHARE_OF_FREE_SPACE = 0.1;
 
 /**
- * Chooses partitions of one database, one for each table, so that even a large cluster can prove a backup.
+ * Chooses the partitions for a test restore: of one database, one for each table, so that even a large cluster can
+ * afford the test.
  * @param seed a different seed chooses different partitions
  * @param free the free bytes of the fullest BE
  */
@@ -129,7 +130,7 @@ const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date
 export async function haveSameValues(sql: ClusterSql, one: PartitionRef, other: PartitionRef): Promise<boolean | null> {
   const columns = await columnsOf(sql, one);
   const others = await columnsOf(sql, other);
-  // Somebody may have changed the table since the backup.
+  // Compare only columns that both tables have: somebody may have altered the original since the backup.
   const both = [...columns].filter(([name, type]) => EXACT_TYPES.test(type) && others.get(name) === type);
   if (both.length === 0) return null;
   const names = both.map(([name]) => name);

@@ -104,7 +104,10 @@ function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreCo
   ].join(' ');
 }
 
-/** Without this, StarRocks would delete the partitions beyond the table's retention minutes after the restore. */
+/**
+ * Switches off partition expiry on the restored tables. Otherwise StarRocks would delete the partitions beyond a
+ * table's retention minutes after the restore.
+ */
 async function suspendExpiry(sql: ClusterSql, plan: RestorePlan): Promise<Pick<RestoredTables, 'held' | 'notHeld'>> {
   const held = new Map<string, PartitionExpiry>();
   const notHeld: RefusedChange[] = [];

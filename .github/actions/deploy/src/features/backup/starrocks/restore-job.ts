@@ -111,7 +111,8 @@ async function isBegun(
       return { isOriginal: !isForeign && now !== undefined && now.ids === ids, isUntouched: now?.version === version };
     }),
   );
-  // That job may have restored another table of the snapshot, or a copy. A restored partition has a new id.
+  // A partition with its original id was not restored, because a restore assigns new ids. The earlier job then restored
+  // something else: another table of the snapshot, or a copy.
   if (compared.some(({ isOriginal }) => isOriginal)) return false;
   if (part.kind === 'all' || state !== 'FINISHED') return isForeign || compared.length > 0;
   // A write since that restore may be the very mistake that the user wants to undo, so restore again.

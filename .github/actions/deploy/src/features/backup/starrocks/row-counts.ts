@@ -46,7 +46,8 @@ export async function countPartitionRows(sql: ClusterSql, name: string, tables: 
 }
 
 /**
- * The result numbers the partitions, because their names may contain any character.
+ * Returns the query that counts rows by partition. Its result identifies partitions by number, because their names may
+ * contain any character.
  * @param partitions a null entry counts the whole table
  */
 export const countRowsStatement = (database: string, table: string, partitions: readonly (string | null)[]): string =>

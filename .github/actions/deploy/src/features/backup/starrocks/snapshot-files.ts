@@ -175,11 +175,15 @@ class Comparison {
     if (now === undefined) add(this.#lost, 'is missing');
     else if (now.size !== size) add(this.#lost, `has ${now.size} of ${size} bytes`);
     else if (now.etag === etag) this.#keepsDigests = true;
-    // The ETag of a multipart copy is not the MD5 of its content. StarRocks ends each name with that MD5.
+    // A changed ETag need not mean changed content. StarRocks ends each name with the content's MD5, so an ETag that
+    // matches the name is fine. The ETag of a multipart copy (with `-`) is no MD5, and cannot be checked.
     else if (!now.etag.includes('-') && !name.endsWith(`.${now.etag}`)) add(this.#rewritten, 'has changed');
   }
 
-  /** If no ETag matches, the backup was copied into an encrypting bucket, and its ETags are ignored. */
+  /**
+   * The missing and changed objects. If no ETag matches at all, the backup was copied into an encrypting bucket, and
+   * ETags are ignored.
+   */
   get losses(): FileLoss[] {
     const all = new LossCounter();
     for (const loss of [...this.#lost.all, ...(this.#keepsDigests ? this.#rewritten.all : [])]) all.add(loss);
@@ -216,7 +220,7 @@ export async function checkSnapshotFiles(
     for await (const part of objectsInFileList(listed, files, begin)) {
       if (typeof part === 'string') unread.push(part);
       for (const object of typeof part === 'string' ? [] : part) {
-        // Both are in the order of their names.
+        // Advance the bucket's listing to this object. The listing and the file list are both sorted by name.
         while (page !== null && (page[at]?.name ?? '') < object.name)
           if (++at >= page.length) [page, at] = [(await present.next()).value ?? null, 0];
         comparison.see(object, page?.[at]?.name === object.name ? page[at] : undefined);

@@ -19,7 +19,9 @@ export const JOB_LIMIT_SECONDS = 3 * 86_400;
 /** Snapshots that hold only chosen tables of a database end with this. */
 const PARTIAL_SUFFIX = '_part';
 
-/** Names a snapshot after its database and the moment. StarRocks takes a name only once, also if the job fails. */
+/**
+ * Names a snapshot after its database and the time. StarRocks never accepts a name twice, even if the first job failed.
+ */
 export const snapshotName = (database: string, now: Date, isPart: boolean): string =>
   `${database.replaceAll(/\W/g, '_').slice(0, 40)}_${now.toISOString().replaceAll(/[-:.]/g, '')}${isPart ? PARTIAL_SUFFIX : ''}`;
 
@@ -85,7 +87,10 @@ const statusMessage = (status: string): string => /msg: (.+?)\.?\]$/s.exec(statu
 export const progressFingerprint = ({ State: state, UnfinishedTasks: tasks, Progress: progress }: SqlRow): string =>
   [state, tasks, progress].join('|');
 
-/** @param tables null for the whole database */
+/**
+ * Returns the BACKUP statement for a snapshot.
+ * @param tables null for the whole database
+ */
 export function backupStatement(
   { database, snapshot, repository }: Readonly<Record<'database' | 'snapshot' | 'repository', string>>,
   tables: readonly string[] | null,
@@ -95,7 +100,7 @@ export function backupStatement(
   return `BACKUP SNAPSHOT ${sqlName(database, snapshot)} TO ${sqlName(repository)}${only} PROPERTIES (${properties})`;
 }
 
-/** Returns the tables that a refusal names. */
+/** Returns those of `tables` that an error message of StarRocks mentions. */
 export const tablesNamedIn = (refusal: string, tables: readonly string[]): string[] => {
   const words = new Set(refusal.split(/[^\p{L}\p{N}_$-]+/u));
   return tables.filter(name => words.has(name));
@@ -200,7 +205,7 @@ async function findRefusedTables(
   why: string,
   sql: ClusterSql,
 ): Promise<string[]> {
-  // This refusal names no table.
+  // Most errors name the table at fault. The error about temporary partitions does not, so ask each table for them.
   if (!/temp(orary)? partition/i.test(why)) return tablesNamedIn(why, tables);
   const found: string[] = [];
   for (const table of tables) {

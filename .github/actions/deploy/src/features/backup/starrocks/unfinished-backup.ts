@@ -54,7 +54,7 @@ export async function resumableFiles(
   return { names: new Set(all.map(({ name }) => name)), snapshots: new Set(snapshots) };
 }
 
-/** After this, no run resumes the backup. */
+/** Deletes the progress record of an unfinished backup, so that no run resumes it. */
 export const deleteProgressRecord = (bucket: BackupBucket, { name }: Pick<UnfinishedBackup, 'name'>): Promise<void> =>
   bucket.remove(objectOf(name));
 
@@ -82,7 +82,10 @@ export class BackupProgressRecord {
     return new Map(Object.entries(this.#written.snapshots));
   }
 
-  /** @throws DeployError as `checkOwner` does */
+  /**
+   * Writes the started snapshots into the progress record.
+   * @throws DeployError as `checkOwner` does
+   */
   async save(snapshots: ReadonlyMap<string, StartedSnapshot>): Promise<void> {
     const before = this.snapshots;
     if (before.size === snapshots.size && [...snapshots].every(([name, begun]) => before.get(name) === begun)) return;
