@@ -6,7 +6,7 @@ import {
   severityOf,
   toDiagnostics,
 } from './diagnostics/diagnostic.ts';
-import { type NormalizedValue, normalizeValues, withCharacterEdits } from './forms/clean-form.ts';
+import { addCharacterReplacements, type NormalizedValue, normalizeValues } from './forms/clean-form.ts';
 import type { Be, Cluster, Host } from './model/cluster.ts';
 import { monitoringKinds } from './monitoring/tool-kinds.ts';
 import { type AllocatedPorts, allocatePorts, type PortRequest, readPreviousPorts } from './ports/allocate.ts';
@@ -14,7 +14,7 @@ import { backupSettingsOf } from './rules/backup.ts';
 import { checkRules } from './rules/check-rules.ts';
 import { userConfLines } from './rules/conf.ts';
 import { containerFiles } from './rules/container-files.ts';
-import { type ClusterDraft, type DraftBe, type DraftHost, draftOf } from './rules/draft.ts';
+import { type ClusterDraft, type DraftBe, type DraftHost, readClusterDraft } from './rules/draft.ts';
 import { defaultStorageFolder, folderOfInstance } from './rules/folders.ts';
 import { registryLoginOf } from './rules/images.ts';
 import { type MemoryPlan, planMemory } from './rules/memory.ts';
@@ -25,14 +25,14 @@ import { deployUserOf, passwordVariable } from './rules/password.ts';
 import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/ports.ts';
 import { proxyOnHost, proxyPorts } from './rules/proxy.ts';
 import { renameLegacyKeys } from './rules/renamed-keys.ts';
-import { downgradeKnownSecrets } from './rules/secret-detection.ts';
+import { softenErrorsForCompiledSecrets } from './rules/secret-detection.ts';
 import { secretConfLines, secretEnvMapping } from './rules/secret-variables.ts';
 import { sharedDataBucket, sharedDataConfLines, sharedDataPorts } from './rules/shared-data.ts';
 import { parseLocatedSize } from './rules/size.ts';
-import { dropPrematureAdvice } from './rules/topology.ts';
+import { dropClusterAdviceIfLinesUnreadable } from './rules/topology.ts';
 import { CLUSTER_SCHEMA, HOST_SCHEMA, type HostValues } from './schema/cluster-yaml.ts';
 import { relocateMisplacedKeys } from './schema/misplaced-keys.ts';
-import { repairEntries } from './schema/repair-entries.ts';
+import { repairMisparsedMappings } from './schema/repair-entries.ts';
 import { applyDefaults } from './schema/settings.ts';
 import { validateAgainstSchema } from './schema/validate.ts';
 import { decodeClusterFile } from './source/decode.ts';
@@ -78,25 +78,25 @@ export function readCluster(input: {
     return { cluster: null, diagnostics: place([]), taken: [] };
   const { root, findings: unparsable } = parseClusterYaml(text);
   if (root === null)
-    return { cluster: null, diagnostics: place(unparsable), taken: withCharacterEdits([], characters) };
+    return { cluster: null, diagnostics: place(unparsable), taken: addCharacterReplacements([], characters) };
   const foreign = checkFileOfOtherTool(root, input.file);
   if (foreign !== undefined) return { cluster: null, diagnostics: place([foreign]), taken: [] };
-  const mended = repairEntries(root);
+  const mended = repairMisparsedMappings(root);
   const renamed = renameLegacyKeys(mended.root);
   const placed = relocateMisplacedKeys(renamed.root);
   const { root: clean, taken: values } = normalizeValues(placed.root);
-  const taken = withCharacterEdits(
+  const taken = addCharacterReplacements(
     values.map(one => ({ ...one, at: inFile(one.at) })),
     characters,
   );
-  const draft = draftOf(clean);
+  const draft = readClusterDraft(clean);
   const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input.tried));
   const found = [...checkRules(draft, validateAgainstSchema(clean)), ...ports.findings];
-  const findings = dropPrematureAdvice([
+  const findings = dropClusterAdviceIfLinesUnreadable([
     ...mended.findings,
     ...renamed.findings,
     ...placed.findings,
-    ...downgradeKnownSecrets(found, text, before),
+    ...softenErrorsForCompiledSecrets(found, text, before),
   ]);
   const diagnostics = place(findings);
   if (diagnostics.some(({ severity }) => severity === 'error')) return { cluster: null, diagnostics, taken };

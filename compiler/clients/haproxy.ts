@@ -1,6 +1,6 @@
 import { hostPort, isNameAddress } from '../contract/address.ts';
 import { TOOL_DATA_FOLDERS, type ToolName } from '../contract/cluster-json.ts';
-import { type ComposeService, confinedToolService, loggingAndLabels } from '../emit/compose.ts';
+import { type ComposeService, leastPrivilegeComposeSettings, loggingAndLabels } from '../emit/compose.ts';
 import { GENERATED_NOTICE, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import { sha256 } from '../emit/sha256.ts';
 import type { ClientProxy, Cluster, Host } from '../model/cluster.ts';
@@ -26,7 +26,7 @@ export const haproxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, 
         [
           NAME,
           {
-            ...confinedToolService('haproxy'),
+            ...leastPrivilegeComposeSettings('haproxy'),
             restart: 'unless-stopped',
             ...loggingAndLabels(NAME, 'HAPROXY'),
             command: ['sh', `${CONFIG}/haproxy.sh`, TOOL_DATA_FOLDERS.haproxy],

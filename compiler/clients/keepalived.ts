@@ -1,5 +1,5 @@
 import { TOOL_DATA_FOLDERS, type ToolName } from '../contract/cluster-json.ts';
-import { type ComposeService, confinedToolService, loggingAndLabels } from '../emit/compose.ts';
+import { type ComposeService, leastPrivilegeComposeSettings, loggingAndLabels } from '../emit/compose.ts';
 import { type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Host } from '../model/cluster.ts';
 import keepalived from '../scripts/keepalived.sh';
@@ -20,7 +20,7 @@ export const keepalivedServices = ({ proxy }: Host): (readonly [ToolName, Compos
           NAME,
           {
             // keepalived sets an address, and sends VRRP and ARP packets. Its folders may belong to the SSH user.
-            ...confinedToolService('keepalived', 'NET_ADMIN', 'NET_RAW'),
+            ...leastPrivilegeComposeSettings('keepalived', 'NET_ADMIN', 'NET_RAW'),
             restart: 'unless-stopped',
             ...loggingAndLabels(NAME, 'KEEPALIVED'),
             // keepalived has no official image, and the unofficial ones have different entrypoints.

@@ -139,7 +139,7 @@ function watchCluster(options: CompileOptions): void {
 }
 
 /** Compiles for a command that needs the files, and prints every mistake. */
-export const compileNow = (options: Pick<CompileOptions, 'cluster' | 'out'>): number =>
+export const compileWithBriefOutput = (options: Pick<CompileOptions, 'cluster' | 'out'>): number =>
   runCompilerCommand(() => runCompile({ ...options, brief: true }));
 
 /** Compiles once, and with `watch` again after each save. @returns the exit code of the first compile */

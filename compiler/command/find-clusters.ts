@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { readPreviousClusterJson } from '../contract/read-cluster-json.ts';
-import { normalizeKind } from '../forms/value-kinds.ts';
+import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { readCluster } from '../read.ts';
 import type { OtherCluster } from '../rules/other-clusters.ts';
 import { decodeText } from '../source/decode.ts';
@@ -71,7 +71,7 @@ const isTop = (folder: string): boolean => ['.git', '.github'].some(name => exis
 
 /** Finds the cluster's name, even in a cluster.yaml or cluster.json that is otherwise broken. */
 export const declaredClusterName = (text: string): string | null =>
-  normalizeKind('name', /^\s*["']?cluster["']?\s*:\s*["']?([\w. -]+)/m.exec(text)?.[1] ?? '') ?? null;
+  normalizeValueOfKind('name', /^\s*["']?cluster["']?\s*:\s*["']?([\w. -]+)/m.exec(text)?.[1] ?? '') ?? null;
 
 /** Reads the other clusters of the repository to which this cluster file belongs, without those that have errors. */
 export function otherClusters(clusterFile: string): OtherCluster[] {

@@ -3,7 +3,7 @@
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readPreviousClusterJson } from '../contract/read-cluster-json.ts';
-import { writtenAndCleanForm } from '../forms/describe-changes.ts';
+import { valueBeforeAndAfterFormatting } from '../forms/describe-changes.ts';
 import { type FormatPass, type FormatResult, formatClusterYaml } from '../forms/format.ts';
 import { lineNumberAt } from '../source/span.ts';
 import {
@@ -68,7 +68,7 @@ function shown(steps: readonly FormatPass[]): string[] {
     .slice(0, all.length > mostLines ? mostLines - 1 : mostLines)
     .map(
       ({ from, to, text, before }) =>
-        `line ${lineNumberAt(before, from)}: ${writtenAndCleanForm(before, { at: { start: from, end: to }, clean: text }, 64).join(' → ')}`,
+        `line ${lineNumberAt(before, from)}: ${valueBeforeAndAfterFormatting(before, { at: { start: from, end: to }, clean: text }, 64).join(' → ')}`,
     );
   return all.length > lines.length ? [...lines, `… and ${all.length - lines.length} more`] : lines;
 }

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
 import { abbreviateList, plural } from '../diagnostics/wording.ts';
-import { normalizeKind } from '../forms/value-kinds.ts';
+import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { type HostEnvFiles, importEnvFiles, serviceOfEnvFile } from '../import/import-env-files.ts';
 import { importTopology, isTopology } from '../import/import-topology.ts';
 import type { ImportFailure, ImportSuccess } from '../import/write.ts';
@@ -27,7 +27,7 @@ export interface ImportOptions extends ImportTarget {
 function runImport(files: readonly string[], { version, ...target }: ImportOptions): number {
   if (files.length === 0)
     throw new CompilerRefusal('Name the app.env of each host, or a running cluster with --from ADDRESS.');
-  const release = version === undefined ? null : normalizeKind('version', version);
+  const release = version === undefined ? null : normalizeValueOfKind('version', version);
   if (release === undefined)
     throw new CompilerRefusal(
       `--version ${replaceControlCharacters(version ?? '')} is no release: write its three numbers, such as ${RECOMMENDED_RELEASE}.`,

@@ -192,7 +192,7 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
 }
 
 /** Default of tablet_sched_be_down_tolerate_time_s. */
-export const BE_AWAITED_SECONDS = 900;
+export const DEFAULT_BE_DOWN_TOLERANCE_SECONDS = 900;
 
 /**
  * The folder in the container where the official image of each tool keeps its data. HAProxy has only a socket there,

@@ -9,11 +9,11 @@ import {
   BE_SPILL_MOUNT,
   beEnvPrefix,
   beFolderName,
-  beLogSource,
+  beLogHostPath,
   beServiceName,
   feMountSources,
   STARROCKS_ROOT,
-  storageMount,
+  storageContainerPath,
 } from './service-folders.ts';
 
 /** A service in the form of Compose, which takes `${NAME}` from .env. */
@@ -101,7 +101,7 @@ function common(name: string, prefix: string): ComposeService {
  * Returns the common settings of a tool's container. It runs as root, because Docker creates its data folder for root,
  * but keeps only the capability to read and write files, and those in `capabilities`.
  */
-export const confinedToolService = (kind: ToolKind, ...capabilities: string[]): ComposeService => ({
+export const leastPrivilegeComposeSettings = (kind: ToolKind, ...capabilities: string[]): ComposeService => ({
   ...common(toolServiceName(kind), kind.toUpperCase()),
   user: 'root',
   cap_drop: ['ALL'],
@@ -188,7 +188,9 @@ function beService(host: Host, be: Be): ComposeService {
   const { index, cpuset, memory_nodes } = be;
   const name = beServiceName(index);
   const prefix = beEnvPrefix(index);
-  const storage = be.storage.map((_, position) => `\${${prefix}_STORAGE_${position}}:${storageMount(position)}`);
+  const storage = be.storage.map(
+    (_, position) => `\${${prefix}_STORAGE_${position}}:${storageContainerPath(position)}`,
+  );
   return {
     ...common(name, prefix),
     command: command('be-entrypoint.sh', beFolderName(index), host, be),
@@ -198,7 +200,7 @@ function beService(host: Host, be: Be): ComposeService {
     ...limits(name, prefix, `${BE_STOP_SECONDS}s`, host),
     volumes: [
       ...storage,
-      `${beLogSource(be)}:${STARROCKS_ROOT}/be/log`,
+      `${beLogHostPath(be)}:${STARROCKS_ROOT}/be/log`,
       ...(be.folders.spill === null ? [] : [`${be.folders.spill}:${BE_SPILL_MOUNT}`]),
       `./conf/${beFolderName(index)}:${STARROCKS_ROOT}/run/conf/be`,
       `./run/bin:${STARROCKS_ROOT}/run/bin`,

@@ -1,7 +1,7 @@
 import { syntheticHostName } from '../contract/address.ts';
 import { COMPILER_CONF_PATHS } from '../rules/conf.ts';
 import { SECURITY_MANAGER_OPTION, USER_LINES_HEADING } from './conf.ts';
-import { inLayoutOf020 } from './digests-of-0.2.0.ts';
+import { toV020FileLayout } from './digests-of-0.2.0.ts';
 import { sha256 } from './sha256.ts';
 
 /*
@@ -24,7 +24,7 @@ const JAVA =
 const NIO = 'mysql_service_nio_enabled = ';
 
 /** Sets of lines that 0.1.0 may have copied from cluster.yaml to a conf file, and that this release leaves out. */
-export const EXTRA_CONF_LINES_OF_010: readonly (readonly string[])[] = [
+export const CONF_LINES_ONLY_IN_V010: readonly (readonly string[])[] = [
   [],
   ['spill_local_storage_dir'],
   ['plugin_dir'],
@@ -36,10 +36,10 @@ export const EXTRA_CONF_LINES_OF_010: readonly (readonly string[])[] = [
  * Returns the hash that release 0.1.0 of this program would have computed for a mounted file.
  * @param leftOut lines that 0.1.0 also wrote into conf files
  */
-export function fileDigestOf010(path: string, text: string, leftOut: readonly string[]): string {
+export function fileDigestAsInV010(path: string, text: string, leftOut: readonly string[]): string {
   const script = SCRIPTS[path];
   if (script !== undefined) return script;
-  const [ours = '', ...own] = inLayoutOf020(path, text.replace(SECURITY_MANAGER_OPTION, '')).split(
+  const [ours = '', ...own] = toV020FileLayout(path, text.replace(SECURITY_MANAGER_OPTION, '')).split(
     `\n${USER_LINES_HEADING}\n`,
   );
   const nio = own.some(lines => lines.includes(NIO)) ? '' : `${NIO}true\n`;
@@ -57,7 +57,7 @@ export function fileDigestOf010(path: string, text: string, leftOut: readonly st
  * Turns a Compose service into the one that release 0.1.0 of this program would have written.
  * @param rendered JSON of the service, with all values
  */
-export const definitionOf010 = (rendered: string, address: string): string =>
+export const composeServiceAsInV010 = (rendered: string, address: string): string =>
   rendered
     .replace(/"[^"]*\/data\/fe\/plugins:[^"]*",/, '')
     .replace('"--noproxy","*",', '')

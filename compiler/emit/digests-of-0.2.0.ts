@@ -16,7 +16,7 @@ const OWN_SECURITY_OPTIONS = `${SECURITY_MANAGER_OPTION} -Djava.security.policy=
 /**
  * Lines that later releases added. They must not change a digest, because releases before 0.3.0 kept no digests.txt.
  */
-export const LINES_ADDED_AFTER_020: ReadonlySet<string> = new Set([
+export const CONF_LINES_ADDED_AFTER_V020: ReadonlySet<string> = new Set([
   'tablet_sched_checker_interval_seconds = 3',
   'graceful_exit_wait_for_frontend_heartbeat = true',
   'loop_count_wait_fragments_finish = 10',
@@ -112,7 +112,7 @@ function layoutOf020(path: string, text: string): readonly string[] | null {
 export const significantLines = (text: string): string[] => text.split('\n').filter(line => !/^\s*(#|$)/.test(line));
 
 /** Returns the settings of an env or conf file in the form of 0.2.0. Keys that it did not have stand at the end. */
-export function inLayoutOf020(path: string, text: string): string {
+export function toV020FileLayout(path: string, text: string): string {
   const form = layoutOf020(path, text);
   if (form === null) return text;
   // Remove only the first match, which is the compiler's own option. A user's copy of it comes later.
@@ -120,7 +120,7 @@ export function inLayoutOf020(path: string, text: string): string {
   const [ours = '', own = ''] = old.split(`\n${USER_LINES_HEADING}\n`);
   const settings = new Map(
     significantLines(ours)
-      .filter(line => !LINES_ADDED_AFTER_020.has(line))
+      .filter(line => !CONF_LINES_ADDED_AFTER_V020.has(line))
       .map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, line]),
   );
   const take = (key: string): string[] => {
@@ -141,6 +141,9 @@ export function mountedFileDigest(path: string, text: string): string {
   if (path.startsWith('run/')) return sha256(code);
   if (path.startsWith('conf/grafana/datasources/')) return sha256(`${COMPILED}\n${code}\n`);
   return sha256(
-    inLayoutOf020(path, text.replace(OWN_SECURITY_OPTIONS, OWN_SECURITY_OPTIONS.slice(SECURITY_MANAGER_OPTION.length))),
+    toV020FileLayout(
+      path,
+      text.replace(OWN_SECURITY_OPTIONS, OWN_SECURITY_OPTIONS.slice(SECURITY_MANAGER_OPTION.length)),
+    ),
   );
 }

@@ -1,5 +1,5 @@
 import { hostFolder } from '../contract/address.ts';
-import { BE_AWAITED_SECONDS, type ClusterJson, type CompiledHost } from '../contract/cluster-json.ts';
+import { type ClusterJson, type CompiledHost, DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { standaloneMonitoringFiles } from '../monitoring/standalone-files.ts';
 import { type EmittedFile, hostEmitter } from './host-folder.ts';
@@ -71,5 +71,5 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
 function beAwaitedSeconds(hosts: readonly Host[]): Pick<ClusterJson, 'be_awaited_seconds'> {
   const written = hosts.flatMap(({ fe }) => (fe === null ? [] : [fe.conf['tablet_sched_be_down_tolerate_time_s']]));
   if (written.every(value => value === undefined)) return {};
-  return { be_awaited_seconds: Math.min(...written.map(value => Number(value ?? BE_AWAITED_SECONDS))) };
+  return { be_awaited_seconds: Math.min(...written.map(value => Number(value ?? DEFAULT_BE_DOWN_TOLERANCE_SECONDS))) };
 }

@@ -2,7 +2,13 @@ import type { ServiceName } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
 import { toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
 import { type BePortName, bePortNames } from '../ports/names.ts';
-import { beEnvPrefix, beServiceName, stateCopySource, storageMount, storageSource } from './service-folders.ts';
+import {
+  beEnvPrefix,
+  beServiceName,
+  beStateCopyHostPath,
+  storageContainerPath,
+  storageHostPath,
+} from './service-folders.ts';
 
 /** Keys and values of an env file. The entrypoints and Compose read no quotes there, so no value may need any. */
 export type EnvValues = Readonly<Record<string, string | number>>;
@@ -37,7 +43,7 @@ export const withoutEnvKeys = (text: string, keys: ReadonlySet<string>): string 
 const feIdentity = ['FE_INDEX', 'MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT'];
 const beIdentity = ['FE_HOST', 'FE_QUERY_PORT'];
 
-export const identityEnvKeys = (path: string): ReadonlySet<string> =>
+export const clusterJoinEnvKeys = (path: string): ReadonlySet<string> =>
   new Set(path === 'starrocks-fe.env' ? feIdentity : beIdentity);
 
 export const renderAppEnv = (cluster: Cluster, host: Host): string =>
@@ -73,7 +79,7 @@ function storageRootPath(be: Be): string {
   return be.storage
     .map(({ medium, capacity }, position) =>
       [
-        storageMount(position),
+        storageContainerPath(position),
         ...(medium === null ? [] : [`medium:${medium}`]),
         ...(capacity === null ? [] : [`capacity:${capacity}`]),
       ].join(','),
@@ -100,7 +106,7 @@ export const renderBeEnv = (cluster: Cluster, host: Host, be: Be): string =>
     CLUSTER: cluster.name,
     BE_MEM_LIMIT: be.mem_limit,
     BE_STORAGE_ROOT_PATH: storageRootPath(be),
-    BE_STORAGE_PATHS: be.storage.map((_, position) => storageMount(position)).join(':'),
+    BE_STORAGE_PATHS: be.storage.map((_, position) => storageContainerPath(position)).join(':'),
   });
 
 export type DigestsByService = Readonly<Partial<Record<ServiceName, string>>>;
@@ -123,8 +129,8 @@ export function composeEnv(cluster: Cluster, host: Host, digests: DigestsByServi
     const prefix = beEnvPrefix(be.index);
     env[`${prefix}_IMAGE`] = cluster.images.be;
     env[`${prefix}_CONTAINER_MEMORY`] = be.container_memory;
-    for (const position of be.storage.keys()) env[`${prefix}_STORAGE_${position}`] = storageSource(be, position);
-    env[`${prefix}_STATE`] = stateCopySource(be);
+    for (const position of be.storage.keys()) env[`${prefix}_STORAGE_${position}`] = storageHostPath(be, position);
+    env[`${prefix}_STATE`] = beStateCopyHostPath(be);
     env[`${prefix}_DIGEST`] = digests[beServiceName(be.index)] ?? '';
   }
   for (const name of toolsOnHost(host)) {

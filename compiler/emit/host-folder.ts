@@ -114,7 +114,7 @@ function mountedFiles(cluster: Cluster, host: Host, shared: RenderCache): Mounte
   return [
     ...(host.fe === null ? [] : feFiles(cluster, host, host.fe)),
     ...host.be.flatMap(be => beFiles(cluster, host, be, shared)),
-    ...script('be-entrypoint.sh', adaptToAddressKind(host.address, beEntrypoint), bes),
+    ...script('be-entrypoint.sh', adaptToHostNameOrIpv6(host.address, beEntrypoint), bes),
     ...script('be-health-check.sh', beHealthCheck, bes),
     ...embeddedFileMounts(host.fe?.files ?? [], 'starrocks-fe'),
     // All BEs of a machine have the same extra files, so take those of the first.
@@ -137,16 +137,16 @@ const feFiles = (cluster: Cluster, host: Host, fe: Fe): MountedFile[] => [
   mountedFile('starrocks-fe.env', renderFeEnv(cluster, host, fe), 'starrocks-fe'),
   mountedFile(
     'conf/fe/fe.conf',
-    adaptToAddressKind(host.address, renderFeConf(fe.conf, host.fe_java_options, cluster.version)),
+    adaptToHostNameOrIpv6(host.address, renderFeConf(fe.conf, host.fe_java_options, cluster.version)),
     'starrocks-fe',
   ),
-  ...script('fe-entrypoint.sh', adaptToAddressKind(host.address, feEntrypoint), ['starrocks-fe']),
+  ...script('fe-entrypoint.sh', adaptToHostNameOrIpv6(host.address, feEntrypoint), ['starrocks-fe']),
 ];
 
 function beFiles(cluster: Cluster, host: Host, be: Be, shared: RenderCache): MountedFile[] {
   const name = beServiceName(be.index);
   const settings = [be.conf, host.be_java_options, cluster.version, spillFolder(be)] as const;
-  const conf = adaptToAddressKind(
+  const conf = adaptToHostNameOrIpv6(
     host.address,
     shared.once('be.conf', JSON.stringify(settings), () => renderBeConf(...settings)),
   );
@@ -274,7 +274,7 @@ const BY_IPV6: Replacements = [
  * Adapts a start script or conf file to a machine with a host name or an IPv6 address. The originals are written for
  * IPv4, and must stay the same for it, byte for byte.
  */
-export function adaptToAddressKind(address: string, text: string): string {
+export function adaptToHostNameOrIpv6(address: string, text: string): string {
   const changes = isNameAddress(address) ? BY_NAME : isIpv6(address) ? BY_IPV6 : [];
   return changes.reduce((all, [from, to]) => all.replace(from, to), text);
 }

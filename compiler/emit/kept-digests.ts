@@ -2,11 +2,11 @@ import type { ClusterJson, ServiceName } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { canonicalJson, type DeclaredDigests } from './declared-digests.ts';
 import {
-  isDigestOf010,
-  prepareEffectDigest,
-  prepareServiceDigest,
-  type ServiceTexts,
+  effectiveConfigHasher,
+  isDigestFromV010,
+  type ServiceDigestInputs,
   serviceAddress,
+  serviceDigestHasher,
 } from './service-digest.ts';
 import { beServiceName } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
@@ -148,7 +148,10 @@ const MAX_REMEMBERED_DIGESTS = 3;
  * configuration (`effect`) or the declaration in cluster.yaml (`wish`) is unchanged.
  * @param now the hashes that this release computes
  */
-export function keepDigest(known: readonly KnownDigest[], now: Omit<KnownDigest, 'earlier'>): readonly KnownDigest[] {
+export function updateDigestHistory(
+  known: readonly KnownDigest[],
+  now: Omit<KnownDigest, 'earlier'>,
+): readonly KnownDigest[] {
   const same =
     known.find(({ effect }) => effect === now.effect) ?? known.find(({ wish }) => wish !== '-' && wish === now.wish);
   const digest = same?.digest ?? now.digest;
@@ -169,10 +172,10 @@ function withForcedRestarts(name: ServiceName, digest: string): string {
  * configuration, both as this release defines them.
  */
 function currentDigests(
-  texts: ServiceTexts,
+  texts: ServiceDigestInputs,
   release: string,
 ): (address: string) => Pick<KnownDigest, 'digest' | 'effect'> {
-  const [digestAt, effectAt] = [prepareServiceDigest(texts), prepareEffectDigest(texts, release)];
+  const [digestAt, effectAt] = [serviceDigestHasher(texts), effectiveConfigHasher(texts, release)];
   return address => ({
     digest: withForcedRestarts(texts.name, digestAt(address)),
     effect: withForcedRestarts(texts.name, effectAt(address)).slice(0, 16),
@@ -180,9 +183,9 @@ function currentDigests(
 }
 
 /** Whether a container with this digest already runs this Compose service with these files, and so needs no restart. */
-export function digestMatchesTexts(
+export function isContainerDigestCurrent(
   digest: string,
-  texts: ServiceTexts,
+  texts: ServiceDigestInputs,
   release: string,
   known: readonly KnownDigest[],
 ): boolean {
@@ -190,7 +193,7 @@ export function digestMatchesTexts(
   return (
     digest === now.digest ||
     known.some(one => one.digest === digest && one.effect === now.effect) ||
-    isDigestOf010(digest, texts)
+    isDigestFromV010(digest, texts)
   );
 }
 
@@ -198,15 +201,15 @@ export function digestMatchesTexts(
  * Returns the digest of a service, followed by earlier ones that an edit may bring back.
  * @param files those that the machine with this address mounts
  */
-export type KnownDigestsAt = (address: string, files: ServiceTexts['files']) => readonly KnownDigest[];
+export type KnownDigestsForAddress = (address: string, files: ServiceDigestInputs['files']) => readonly KnownDigest[];
 
 /** Prepares the digests of a service for all machines that differ from this one only in their address. */
 export function prepareKnownDigests(
   cluster: Cluster,
   host: Host,
-  texts: ServiceTexts,
+  texts: ServiceDigestInputs,
   before: DigestHistory,
-): KnownDigestsAt {
+): KnownDigestsForAddress {
   const { name } = texts;
   const givenAt = currentDigests(texts, cluster.version);
   const wishAt = prepareWishDigest(cluster, host, texts, before.wishes);
@@ -215,9 +218,9 @@ export function prepareKnownDigests(
     const wish = wishAt(address);
     const key = `${address} ${name}`;
     const known = before.known.get(key);
-    if (known !== undefined) return keepDigest(known, { digest, effect, wish });
+    if (known !== undefined) return updateDigestHistory(known, { digest, effect, wish });
     const last = before.digests.get(key);
-    const isOf010 = last !== undefined && last !== digest && isDigestOf010(last, { ...texts, files });
+    const isOf010 = last !== undefined && last !== digest && isDigestFromV010(last, { ...texts, files });
     return [{ digest: isOf010 ? last : digest, effect, wish, earlier: isOf010 }];
   };
 }
@@ -226,7 +229,7 @@ export function prepareKnownDigests(
 function prepareWishDigest(
   cluster: Cluster,
   host: Host,
-  { name, shared }: ServiceTexts,
+  { name, shared }: ServiceDigestInputs,
   wishes: DeclaredDigests,
 ): (address: string) => string {
   // Monitoring and proxy containers get no hash of their declaration. So any change of their rendered configuration

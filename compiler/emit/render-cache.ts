@@ -7,7 +7,7 @@ import { composeServices, composeText } from './compose.ts';
 import { mountedFileDigest } from './digests-of-0.2.0.ts';
 import { sha256 } from './sha256.ts';
 
-export interface ComposeShape {
+export interface RenderedComposeFile {
   readonly text: string;
   /** Each Compose service as JSON, without the label for its digest. */
   readonly services: readonly { readonly name: ServiceName; readonly definition: string }[];
@@ -15,11 +15,11 @@ export interface ComposeShape {
 
 /** Renders each distinct docker-compose.yml once and hashes each text once, because thousands of hosts share a few. */
 export class RenderCache {
-  readonly #shapes = new Map<string, ComposeShape>();
+  readonly #shapes = new Map<string, RenderedComposeFile>();
   readonly #digests = new Map<string, string>();
   readonly #texts = new Map<string, Map<string, string>>();
 
-  shape(host: Host): ComposeShape {
+  shape(host: Host): RenderedComposeFile {
     const services = [
       ...composeServices(host),
       ...monitoringServices(host),
@@ -28,7 +28,7 @@ export class RenderCache {
     ];
     return getOrCreate(this.#shapes, JSON.stringify(services), () => ({
       text: composeText(services),
-      services: services.map(([name, service]) => ({ name, definition: serviceDefinitionJson(service) })),
+      services: services.map(([name, service]) => ({ name, definition: composeServiceJson(service) })),
     }));
   }
 
@@ -58,7 +58,7 @@ export class RenderCache {
 }
 
 /** Returns a Compose service as JSON for hashing. It omits the digest label, because a digest cannot cover itself. */
-export const serviceDefinitionJson = (service: object): string =>
+export const composeServiceJson = (service: object): string =>
   JSON.stringify(service, (key, value) => (key === 'starrocks-ha.digest' ? undefined : value));
 
 /** Returns the value of a key, and makes it if the map has none. */

@@ -2,15 +2,15 @@ import { parse } from 'yaml';
 import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
 import { isFeDefault } from '../releases/fe-default.ts';
 import { canonicalJson } from './declared-digests.ts';
-import { definitionOf010, EXTRA_CONF_LINES_OF_010, fileDigestOf010 } from './digests-of-0.1.0.ts';
-import { inLayoutOf020, significantLines } from './digests-of-0.2.0.ts';
-import { type EnvValues, identityEnvKeys, withoutEnvKeys } from './env-files.ts';
+import { CONF_LINES_ONLY_IN_V010, composeServiceAsInV010, fileDigestAsInV010 } from './digests-of-0.1.0.ts';
+import { significantLines, toV020FileLayout } from './digests-of-0.2.0.ts';
+import { clusterJoinEnvKeys, type EnvValues, withoutEnvKeys } from './env-files.ts';
 import type { MountedFile } from './mounted-file.ts';
-import { type RenderCache, serviceDefinitionJson } from './render-cache.ts';
+import { composeServiceJson, type RenderCache } from './render-cache.ts';
 import { isConfFile } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 
-export interface ServiceTexts {
+export interface ServiceDigestInputs {
   readonly name: ServiceName;
   /** JSON of the service, with `${NAME}` for the variables of .env. */
   readonly definition: string;
@@ -30,12 +30,12 @@ const CAPACITY = /,capacity:\d+/g;
  * Returns the digest of a service that is new or has changed. It covers the service as Compose renders it, the files
  * that it mounts, and its env without the variables for joining the cluster, all in the layout of release 0.2.0.
  */
-export const serviceDigest = (of: ServiceTexts): string => prepareServiceDigest(of)(serviceAddress(of));
+export const serviceDigest = (of: ServiceDigestInputs): string => serviceDigestHasher(of)(serviceAddress(of));
 
 /** Returns a service's digest for a machine's address. One function serves all machines that differ only in address. */
-export type DigestAt = (address: string) => string;
+export type DigestForAddress = (address: string) => string;
 
-export const prepareServiceDigest = (of: ServiceTexts): DigestAt =>
+export const serviceDigestHasher = (of: ServiceDigestInputs): DigestForAddress =>
   hashPerAddress(of, 'service', any =>
     digestInput(any, renderDefinition(any), (path, text) => of.shared.fileDigest(path, text)),
   );
@@ -44,7 +44,7 @@ export const prepareServiceDigest = (of: ServiceTexts): DigestAt =>
 const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
 
 /** Returns the address of the machine; '' for a service without an env file. */
-export const serviceAddress = ({ name, files }: ServiceTexts): string =>
+export const serviceAddress = ({ name, files }: ServiceDigestInputs): string =>
   OWN_ADDRESS.exec(files.find(file => file.services.includes(name) && ENV_FILE.test(file.path))?.text ?? '')?.[1] ?? '';
 
 /** Returns the file with HOST_IP set to this address, if it is an env file. */
@@ -63,7 +63,11 @@ const ANY_ADDRESS = 'HOST_IP=<any>';
  * @param what part of the cache key; it must cover all inputs of `make` other than `of`
  * @param make must keep the HOST_IP line as it is
  */
-function hashPerAddress(of: ServiceTexts, what: string, make: (of: ServiceTexts) => string): DigestAt {
+function hashPerAddress(
+  of: ServiceDigestInputs,
+  what: string,
+  make: (of: ServiceDigestInputs) => string,
+): DigestForAddress {
   const { name, definition, shared } = of;
   const own = of.files.filter(file => file.services.includes(name));
   const env = own.find(({ path }) => ENV_FILE.test(path));
@@ -79,17 +83,17 @@ function hashPerAddress(of: ServiceTexts, what: string, make: (of: ServiceTexts)
 }
 
 /** Whether release 0.1.0 gave this digest to a service with these settings. */
-export function isDigestOf010(given: string, of: ServiceTexts): boolean {
+export function isDigestFromV010(given: string, of: ServiceDigestInputs): boolean {
   const [, address = ''] = OWN_ADDRESS.exec(of.files.find(({ path }) => ENV_FILE.test(path))?.text ?? '') ?? [];
-  const definition = definitionOf010(renderDefinition(of), address);
-  return EXTRA_CONF_LINES_OF_010.some(
-    lines => given === sha256(digestInput(of, definition, (path, text) => fileDigestOf010(path, text, lines))),
+  const definition = composeServiceAsInV010(renderDefinition(of), address);
+  return CONF_LINES_ONLY_IN_V010.some(
+    lines => given === sha256(digestInput(of, definition, (path, text) => fileDigestAsInV010(path, text, lines))),
   );
 }
 
 /** Returns the text that a digest is the hash of. */
 function digestInput(
-  { name, files }: ServiceTexts,
+  { name, files }: ServiceDigestInputs,
   definition: string,
   fileDigest: (path: string, text: string) => string,
 ): string {
@@ -97,7 +101,7 @@ function digestInput(
     .filter(file => file.services.includes(name))
     .map(({ path, text }) =>
       ENV_FILE.test(path)
-        ? [path, inLayoutOf020(path, withoutEnvKeys(text, identityEnvKeys(path)))]
+        ? [path, toV020FileLayout(path, withoutEnvKeys(text, clusterJoinEnvKeys(path)))]
         : [path, fileDigest(path, text)],
     )
     .sort(([a = ''], [b = '']) => (a < b ? -1 : 1));
@@ -105,7 +109,7 @@ function digestInput(
 }
 
 /** Fills in the values and makes the folders absolute, as `docker compose config` does: a new deploy_dir counts too. */
-const renderDefinition = ({ definition, env, deploy_dir }: ServiceTexts): string =>
+const renderDefinition = ({ definition, env, deploy_dir }: ServiceDigestInputs): string =>
   definition
     // Skip `$$`, Compose's escape for a literal `$`: a name after it is not a variable.
     .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (all, name?: string) => (name === undefined ? all : String(env[name])))
@@ -117,15 +121,15 @@ const renderDefinition = ({ definition, env, deploy_dir }: ServiceTexts): string
  * no effect.
  * @param release the StarRocks release, which determines the defaults
  */
-export const prepareEffectDigest = (of: ServiceTexts, release: string): DigestAt =>
+export const effectiveConfigHasher = (of: ServiceDigestInputs, release: string): DigestForAddress =>
   hashPerAddress(of, `effect on ${release}`, any => effectText(any, release));
 
-function effectText(of: ServiceTexts, release: string): string {
+function effectText(of: ServiceDigestInputs, release: string): string {
   const mounted = of.files
     .filter(file => file.services.includes(of.name))
     .map(({ path, text }) => {
       if (ENV_FILE.test(path))
-        return [path, significantLines(withoutEnvKeys(text, identityEnvKeys(path)).replace(CAPACITY, '')).sort()];
+        return [path, significantLines(withoutEnvKeys(text, clusterJoinEnvKeys(path)).replace(CAPACITY, '')).sort()];
       return [path, isConfFile(path) ? effectiveLines(path, text, release) : of.shared.fileDigest(path, text)];
     });
   const definition = JSON.parse(renderDefinition(of)) as Definition;
@@ -175,14 +179,14 @@ function effectiveDefinition(
  * Collects the inputs of a service's digest from the compiled folder of its machine.
  * @param files texts by path
  */
-export function serviceTextsInFolder(
+export function digestInputsFromHostFolder(
   host: CompiledHost,
   name: ServiceName,
   files: ReadonlyMap<string, string>,
   shared: RenderCache,
-): ServiceTexts {
+): ServiceDigestInputs {
   const { services } = parse(files.get('docker-compose.yml') ?? '{}') as { services?: Record<string, object> };
-  const definition = serviceDefinitionJson(services?.[name] ?? {});
+  const definition = composeServiceJson(services?.[name] ?? {});
   const mounted = host.files.flatMap(({ path, mode, service }): MountedFile[] => {
     // A file without a `service` is mounted by several services or by none, so look for its path in the Compose
     // service.

@@ -24,32 +24,34 @@ export const isConfFile = (path: string): boolean => /^conf\/[^/]+\/(fe|be|cn)\.
 export const beEnvPrefix = (index: BeIndex): string => beFolderName(index).toUpperCase().replace('-', '_');
 
 /** Path in the container of a BE's n-th storage folder, from 0. */
-export const storageMount = (position: number): string =>
+export const storageContainerPath = (position: number): string =>
   `${STARROCKS_ROOT}/be/storage${position === 0 ? '' : `-${position}`}`;
 
 /** Path on the machine of a storage folder, as Compose needs it: relative to the host's folder, or absolute. */
-export const storageSource = (be: Be, position: number): string =>
+export const storageHostPath = (be: Be, position: number): string =>
   be.storage[position]?.path ?? `./data/${beFolderName(be.index)}/storage`;
 
 /**
  * Returns the folder for a copy of the node's state/. It is beside the data folder, so that a node still knows its
  * cluster after the loss of the system disk.
  */
-export const stateFolderBeside = (data: string): string => `${data}.state`;
+export const stateCopyFolderBesideData = (data: string): string => `${data}.state`;
 
-export const stateCopySource = (be: Be): string =>
-  be.storage[0]?.path == null ? `./data/${beFolderName(be.index)}/state` : stateFolderBeside(be.storage[0].path);
+export const beStateCopyHostPath = (be: Be): string =>
+  be.storage[0]?.path == null
+    ? `./data/${beFolderName(be.index)}/state`
+    : stateCopyFolderBesideData(be.storage[0].path);
 
 /** The folders of an FE on the machine, as Compose needs them. */
 export const feMountSources = ({
   folders: { fe_meta, fe_log },
 }: Host): Readonly<Record<'meta' | 'state' | 'log', string>> => ({
   meta: fe_meta ?? './data/fe/meta',
-  state: fe_meta === null ? './data/fe/state' : stateFolderBeside(fe_meta),
+  state: fe_meta === null ? './data/fe/state' : stateCopyFolderBesideData(fe_meta),
   log: fe_log ?? './log/fe',
 });
 
-export const beLogSource = ({ folders, index }: Be): string => folders.log ?? `./log/${beFolderName(index)}`;
+export const beLogHostPath = ({ folders, index }: Be): string => folders.log ?? `./log/${beFolderName(index)}`;
 
 const onMachine = (host: Host, source: string): string =>
   source.startsWith('./') ? `${host.deploy_dir}/${source.slice(2)}` : source;
@@ -72,14 +74,18 @@ export function beMountedFolders(host: Host, be: Be): MountedFolder[] {
     ...be.storage.map(
       (_, position): MountedFolder => ({
         use: 'storage',
-        host: onMachine(host, storageSource(be, position)),
-        container: storageMount(position),
+        host: onMachine(host, storageHostPath(be, position)),
+        container: storageContainerPath(position),
       }),
     ),
-    { use: 'log', host: onMachine(host, beLogSource(be)), container: `${STARROCKS_ROOT}/be/log` },
+    { use: 'log', host: onMachine(host, beLogHostPath(be)), container: `${STARROCKS_ROOT}/be/log` },
     { use: 'conf', host: onMachine(host, `./conf/${folder}`), container: `${STARROCKS_ROOT}/run/conf/be` },
     { use: 'scripts', host: onMachine(host, './run/bin'), container: `${STARROCKS_ROOT}/run/bin` },
     { use: 'state', host: onMachine(host, './state'), container: `${STARROCKS_ROOT}/run/state` },
-    { use: 'state-copy', host: onMachine(host, stateCopySource(be)), container: `${STARROCKS_ROOT}/run/state-copy` },
+    {
+      use: 'state-copy',
+      host: onMachine(host, beStateCopyHostPath(be)),
+      container: `${STARROCKS_ROOT}/run/state-copy`,
+    },
   ];
 }

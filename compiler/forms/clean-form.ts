@@ -16,13 +16,13 @@ import type { Span, TextEdit } from '../source/span.ts';
 import { parseIpAddress, parseMachineAddress } from './address.ts';
 import {
   allowsEmptyMapping,
-  type CleanValue,
-  isCleanList,
+  isPlainYamlList,
   normalizeScalar,
+  type PlainYamlValue,
   parseScalar,
   toInlineYaml,
 } from './clean-value.ts';
-import { normalizeKind, trimDelimiters } from './value-kinds.ts';
+import { normalizeValueOfKind, trimDelimiters } from './value-kinds.ts';
 
 /** A value of cluster.yaml that was not in its canonical spelling (its "clean form"): its place, and that spelling. */
 export interface NormalizedValue {
@@ -46,7 +46,7 @@ export function normalizeValues(root: YamlNode): { root: YamlNode; taken: Normal
  * Adds the replaced characters to the normalized values, except those inside such a value. Both lists must be in the
  * order of the file.
  */
-export function withCharacterEdits(
+export function addCharacterReplacements(
   values: readonly NormalizedValue[],
   characters: readonly TextEdit[],
 ): NormalizedValue[] {
@@ -167,7 +167,7 @@ class ValueNormalizer {
     return path === undefined || path === node.value ? node : this.take(node, path);
   }
 
-  private take(node: ScalarNode, clean: CleanValue): YamlNode {
+  private take(node: ScalarNode, clean: PlainYamlValue): YamlNode {
     // Do not report blanks around a value, or the line break that ends a folded one, as a change.
     const isSame = typeof node.value === 'string' && node.value.trim() === clean;
     if (!isSame && !this.forms.has(node.at.start))
@@ -176,8 +176,8 @@ class ValueNormalizer {
   }
 }
 
-function cleanLine(name: string, text: string, kind: string): CleanValue | undefined {
-  if (kind === 'variables') return normalizeKind('variable', text);
+function cleanLine(name: string, text: string, kind: string): PlainYamlValue | undefined {
+  if (kind === 'variables') return normalizeValueOfKind('variable', text);
   if (kind === 'addresses') return parseIpAddress(trimDelimiters(text));
   const { clean } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : {};
   return clean === undefined ? undefined : parseScalar(clean);
@@ -199,9 +199,9 @@ const joinLines = (node: ScalarNode): ScalarNode =>
       }
     : node;
 
-function nodeOf(clean: CleanValue, at: Span): YamlNode {
+function nodeOf(clean: PlainYamlValue, at: Span): YamlNode {
   if (typeof clean !== 'object') return { kind: 'scalar', at, value: clean, source: String(clean) };
-  if (isCleanList(clean)) return { kind: 'list', at, items: clean.map(item => nodeOf(item, at)) };
+  if (isPlainYamlList(clean)) return { kind: 'list', at, items: clean.map(item => nodeOf(item, at)) };
   const entries = Object.entries(clean).map(([name, value]) => [name, { key: at, value: nodeOf(value, at) }] as const);
   return { kind: 'map', at, entries: new Map(entries) };
 }

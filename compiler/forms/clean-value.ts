@@ -3,13 +3,18 @@ import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from '../schema/keys.ts';
 import type { ScalarNode } from '../source/node.ts';
 import { FILE_START } from '../source/span.ts';
-import { normalizeKind, trimDelimiters } from './value-kinds.ts';
+import { normalizeValueOfKind, trimDelimiters } from './value-kinds.ts';
 
 /** A value of cluster.yaml as plain data. */
-export type CleanValue = string | number | boolean | readonly CleanValue[] | { readonly [key: string]: CleanValue };
+export type PlainYamlValue =
+  | string
+  | number
+  | boolean
+  | readonly PlainYamlValue[]
+  | { readonly [key: string]: PlainYamlValue };
 
 /** Tells whether the schema takes a single value as it is. */
-export function isCleanValue(value: unknown, reference: SchemaNode): boolean {
+export function matchesSchemaAsWritten(value: unknown, reference: SchemaNode): boolean {
   const schema = resolveSchemaRef(reference);
   const types = schemaTypes(schema);
   if (typeof value === 'boolean') return types.includes('boolean');
@@ -39,7 +44,7 @@ export const isNoneWord = (text: string): boolean => nothing.test(text.trim().re
  * Converts a scalar to the canonical spelling that the schema wants.
  * @returns undefined if the value has that spelling already, or if its meaning is not clear
  */
-export function normalizeScalar(node: ScalarNode, reference: SchemaNode): CleanValue | undefined {
+export function normalizeScalar(node: ScalarNode, reference: SchemaNode): PlainYamlValue | undefined {
   if (node.value === null) return undefined;
   const schema = resolveSchemaRef(reference);
   const types = schemaTypes(schema);
@@ -55,13 +60,13 @@ export const allowsEmptyMapping = (schema: SchemaNode): boolean =>
   schema.type === 'object' && JSON.stringify(schema.default) === '{}';
 
 /** Parses a text from an imported file as the value of a cluster.yaml key. Returns undefined if the key refuses it. */
-export function parseAsSchemaValue(text: string, reference: SchemaNode): CleanValue | undefined {
+export function parseAsSchemaValue(text: string, reference: SchemaNode): PlainYamlValue | undefined {
   const node: ScalarNode = { kind: 'scalar', at: FILE_START, value: text, source: text };
-  return normalizeScalar(node, reference) ?? (isCleanValue(text, reference) ? text : undefined);
+  return normalizeScalar(node, reference) ?? (matchesSchemaAsWritten(text, reference) ? text : undefined);
 }
 
 /** Returns the kind of value (`x-kind`) that reads a numeric key. */
-export const kindOfNumber = ({ 'x-kind': kind, minimum }: SchemaNode): string =>
+export const valueKindOfNumericKey = ({ 'x-kind': kind, minimum }: SchemaNode): string =>
   kind ?? (minimum === -1 ? 'limit' : 'whole');
 
 /**
@@ -71,27 +76,27 @@ const looselyDescribed: ReadonlySet<string> = new Set(['image', 'location', 'ser
 
 const numeric: ReadonlySet<string> = new Set(['size', 'memory', 'share', 'cpuset', 'owner']);
 
-function singleValue(value: string | number | boolean, text: string, schema: SchemaNode): CleanValue | undefined {
+function singleValue(value: string | number | boolean, text: string, schema: SchemaNode): PlainYamlValue | undefined {
   const { 'x-kind': kind = '' } = schema;
   const types = schemaTypes(schema);
-  const accepts = (clean: string): boolean => isCleanValue(clean, schema);
+  const accepts = (clean: string): boolean => matchesSchemaAsWritten(clean, schema);
   // Always normalize an address. The schema has no pattern for addresses, because their rule gives better errors.
-  if (kind === 'address') return typeof value === 'string' ? (normalizeKind(kind, text) ?? value) : undefined;
-  if (isCleanValue(value, schema) && !looselyDescribed.has(kind)) return value;
+  if (kind === 'address') return typeof value === 'string' ? (normalizeValueOfKind(kind, text) ?? value) : undefined;
+  if (matchesSchemaAsWritten(value, schema) && !looselyDescribed.has(kind)) return value;
   if (types.includes('boolean')) {
-    const truth = normalizeKind('truth', text);
+    const truth = normalizeValueOfKind('truth', text);
     if (truth !== undefined) return types.includes('object') && truth === 'false' ? 'none' : truth === 'true';
   }
   if (types.includes('integer') || types.includes('number')) {
-    const isNumber = (clean: string): boolean => isCleanValue(Number(clean), schema);
-    const read = normalizeKind(kindOfNumber(schema), text, isNumber);
+    const isNumber = (clean: string): boolean => matchesSchemaAsWritten(Number(clean), schema);
+    const read = normalizeValueOfKind(valueKindOfNumericKey(schema), text, isNumber);
     return read === undefined ? undefined : Number(read);
   }
   if (schema.enum !== undefined) return wordIn(text, schema);
   if (schema.pattern === '^none$') return isNoneWord(text) || text === '0' ? 'none' : undefined;
   // Do not turn a boolean or a number into text, except for kinds that can look like a number, such as a size.
   if (typeof value === 'boolean' || (typeof value === 'number' && !numeric.has(kind))) return undefined;
-  const read = normalizeKind(kind, text, accepts);
+  const read = normalizeValueOfKind(kind, text, accepts);
   if (read !== undefined) return read;
   const bare = trimDelimiters(text, kind);
   return types.includes('string') && !types.includes('object') && schema.pattern !== undefined && accepts(bare)
@@ -111,7 +116,7 @@ function wordIn(text: string, schema: SchemaNode): string | undefined {
 }
 
 /** Reads a list from one text, whose entries have blanks, commas or semicolons between them. */
-function listIn(text: string, item: SchemaNode): CleanValue | undefined {
+function listIn(text: string, item: SchemaNode): PlainYamlValue | undefined {
   // Refuse a text with a comment, which in a block scalar would become part of the list.
   if (isNoneWord(text) || /(^|\s)#/.test(text)) return undefined;
   // StarRocks writes `/disk1,medium:SSD;/disk2`.
@@ -123,13 +128,13 @@ function listIn(text: string, item: SchemaNode): CleanValue | undefined {
   return found.length === 0 || found.includes(undefined) ? undefined : found.filter(one => one !== undefined);
 }
 
-function entryIn(part: string, item: SchemaNode): CleanValue | undefined {
+function entryIn(part: string, item: SchemaNode): PlainYamlValue | undefined {
   const single = schemaTypes(item).includes('string') ? singleValue(part, part, item) : undefined;
   return single ?? (schemaTypes(item).includes('string') ? undefined : mappingIn(part, item));
 }
 
 /** Expands the short form of a mapping, such as `bastion: jump.internal` or `be: 2`. */
-function mappingIn(text: string, schema: SchemaNode): CleanValue | undefined {
+function mappingIn(text: string, schema: SchemaNode): PlainYamlValue | undefined {
   const { properties = {}, required = [] } = schema;
   const { count } = properties;
   if (count !== undefined) return countIn(text, count);
@@ -139,45 +144,45 @@ function mappingIn(text: string, schema: SchemaNode): CleanValue | undefined {
   if (schema === schemaDefinitions.storage.items) return folderIn(text, schema);
   const described = resolveSchemaRef(inner);
   const value = singleValue(text, text, described);
-  return value === undefined || !isCleanValue(value, described) || /^(yes|true|on|\d+)$/i.test(text.trim())
+  return value === undefined || !matchesSchemaAsWritten(value, described) || /^(yes|true|on|\d+)$/i.test(text.trim())
     ? undefined
     : { [key]: value };
 }
 
-function countIn(text: string, schema: SchemaNode): CleanValue | undefined {
+function countIn(text: string, schema: SchemaNode): PlainYamlValue | undefined {
   if (/^(yes|true|on)$/i.test(text.trim())) return {};
-  const count = Number(normalizeKind('whole', text));
-  return isCleanValue(count, schema) ? { count } : undefined;
+  const count = Number(normalizeValueOfKind('whole', text));
+  return matchesSchemaAsWritten(count, schema) ? { count } : undefined;
 }
 
 /** Reads a data folder as `storage_root_path` of a BE has it: `/disk1,medium:SSD`. */
-function folderIn(text: string, folder: SchemaNode): CleanValue | undefined {
+function folderIn(text: string, folder: SchemaNode): PlainYamlValue | undefined {
   const [path = '', ...settings] = text.split(',').map(part => part.trim());
   const entries = [['path', path], ...settings.map(setting => setting.split(/\s*:\s*/))];
   if (entries.some(entry => entry.length > 2) || new Set(entries.map(([key]) => key)).size < entries.length)
     return undefined;
-  const read = entries.map(([key = '', value = '']): [string, CleanValue | undefined] => {
+  const read = entries.map(([key = '', value = '']): [string, PlainYamlValue | undefined] => {
     const schema = schemaOfKey(folder, key);
     return [key, schema === undefined ? undefined : singleValue(value, value, resolveSchemaRef(schema))];
   });
-  const known = read.flatMap(([key, value]): [string, CleanValue][] => (value === undefined ? [] : [[key, value]]));
+  const known = read.flatMap(([key, value]): [string, PlainYamlValue][] => (value === undefined ? [] : [[key, value]]));
   return known.length === read.length ? Object.fromEntries(known) : undefined;
 }
 
 /** Returns a value as one line of YAML that is valid anywhere in cluster.yaml. */
-export function toInlineYaml(value: CleanValue): string {
+export function toInlineYaml(value: PlainYamlValue): string {
   if (typeof value === 'string') return needsNoQuotes(value) ? value : JSON.stringify(value);
   if (typeof value !== 'object') return String(value);
-  if (isCleanList(value)) return `[${value.map(toInlineYaml).join(', ')}]`;
+  if (isPlainYamlList(value)) return `[${value.map(toInlineYaml).join(', ')}]`;
   const entries = Object.entries(value).map(([key, inner]) => `${key}: ${toInlineYaml(inner)}`);
   return entries.length === 0 ? '{}' : `{ ${entries.join(', ')} }`;
 }
 
 /** Returns the number or boolean that the text spells exactly, so that YAML needs no quotes; otherwise the text. */
-export const parseScalar = (text: string): CleanValue =>
+export const parseScalar = (text: string): PlainYamlValue =>
   text === 'true' || text === 'false' ? text === 'true' : text === String(Number(text)) ? Number(text) : text;
 
-export const isCleanList = (value: CleanValue): value is readonly CleanValue[] => Array.isArray(value);
+export const isPlainYamlList = (value: PlainYamlValue): value is readonly PlainYamlValue[] => Array.isArray(value);
 
 /** Whether YAML reads the unquoted text as this string, and not as a number, a boolean or syntax. */
 const needsNoQuotes = (text: string): boolean =>

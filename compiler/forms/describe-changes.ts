@@ -17,7 +17,7 @@ const named = (text: string): string => (text === '' ? 'nothing' : text.trim() =
  * @param text the whole file
  * @param width the characters that both may have together
  */
-export function writtenAndCleanForm(
+export function valueBeforeAndAfterFormatting(
   text: string,
   { at, clean }: NormalizedValue,
   width: number,
@@ -74,5 +74,5 @@ export function summarizeNormalized(taken: readonly NormalizedValue[], text: str
   const begin = `line ${lineNumberAt(text, first.at.start)}: read `;
   const end = `${taken.length > 1 ? `, and ${taken.length - 1} more` : ''}; see \`npm run format\``;
   const width = COLUMNS - begin.length - ' as '.length - end.length;
-  return `${begin}${writtenAndCleanForm(text, first, width).join(' as ')}${end}`;
+  return `${begin}${valueBeforeAndAfterFormatting(text, first, width).join(' as ')}${end}`;
 }

@@ -1,6 +1,6 @@
 import { renamedKeys } from '../rules/renamed-keys.ts';
 import { isConfMappingKind, type SchemaNode, schemaTypes } from '../schema/keys.ts';
-import { allowsEmptyMapping, FOLLOWER_WORDS, kindOfNumber, NONE_WORDS } from './clean-value.ts';
+import { allowsEmptyMapping, FOLLOWER_WORDS, NONE_WORDS, valueKindOfNumericKey } from './clean-value.ts';
 import { caseInsensitivePattern, patternOfKind, patternWithDelimiters } from './value-kinds.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -85,7 +85,8 @@ function formsOf(node: SchemaNode): Json[] {
       ),
       { type: ['boolean', 'integer'] },
     ];
-  if (types.includes('integer') || types.includes('number')) return [stringSchema(patternOfKind(kindOfNumber(node)))];
+  if (types.includes('integer') || types.includes('number'))
+    return [stringSchema(patternOfKind(valueKindOfNumericKey(node)))];
   if (isSingle && node.pattern !== undefined) {
     const numbers = kind === 'share' ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }] : [];
     const bytes = ['share', 'size', 'memory'].includes(kind) ? [{ type: 'integer', minimum: 1_000_000 }] : [];

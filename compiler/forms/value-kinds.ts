@@ -268,7 +268,7 @@ const MAX_VALUE_LENGTH = 1000;
  * @param accepts tells whether the key takes a clean form
  * @returns the clean form, or undefined if the text is not clear
  */
-export function normalizeKind(
+export function normalizeValueOfKind(
   kind: string,
   text: string,
   accepts: (text: string) => boolean = () => true,
@@ -285,7 +285,7 @@ export function normalizeKind(
   return undefined;
 }
 
-/** Returns a pattern for all texts that `normalizeKind` may take, or undefined for a kind that takes any. */
+/** Returns a pattern for all texts that `normalizeValueOfKind` may take, or undefined for a kind that takes any. */
 export const patternOfKind = (kind: string): string | undefined => {
   const all = forms.get(kind)?.map(([pattern]) => pattern);
   return all === undefined ? undefined : patternWithDelimiters(all.join('|'), kind);

@@ -8,7 +8,7 @@ import {
   withAncestorGroups,
   withDescendantGroups,
 } from './inventory.ts';
-import type { ImportLedger } from './ledger.ts';
+import type { ImportedKeyTracker } from './ledger.ts';
 import {
   feRoleFromWord,
   ImportError,
@@ -94,7 +94,11 @@ function originIn(group: InventoryGroup, { groups }: InventoryMachine): string {
 }
 
 /** Reports a group without a role, and those of its machines that no other group imports. */
-function noteGroup({ name, machines }: InventoryGroup, imported: ReadonlySet<string>, ledger: ImportLedger): void {
+function noteGroup(
+  { name, machines }: InventoryGroup,
+  imported: ReadonlySet<string>,
+  ledger: ImportedKeyTracker,
+): void {
   const lost = [...machines].filter(machine => !imported.has(machine));
   if (lost.length > 0)
     ledger.note(

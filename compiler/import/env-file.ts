@@ -1,4 +1,4 @@
-import { normalizeKind } from '../forms/value-kinds.ts';
+import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { isReservedEnvName } from '../rules/environment.ts';
 import { normalizeToAscii, ZERO_WIDTH_CHARACTERS } from '../source/character-name.ts';
 
@@ -25,7 +25,7 @@ const kinds: readonly (readonly [keys: RegExp, kind: string])[] = [
 /** Reads addresses and numbers as the compiler does, so that two forms of one value agree. */
 function normalizeEnvValue(key: string, text: string): string {
   const kind = kinds.find(([keys]) => keys.test(key))?.[1];
-  return (kind === undefined ? undefined : normalizeKind(kind, normalizeToAscii(text))) ?? text;
+  return (kind === undefined ? undefined : normalizeValueOfKind(kind, normalizeToAscii(text))) ?? text;
 }
 
 /**
@@ -61,7 +61,7 @@ export function parseEnvFile(file: string, text: string): EnvFile {
 }
 
 /** The value that a file gives to a key. */
-export interface EnvClaim {
+export interface EnvValueInFile {
   readonly file: string;
   readonly key: string;
   readonly value: string;
@@ -70,7 +70,7 @@ export interface EnvClaim {
 }
 
 /** Returns the values that the files give to any of the keys. A key without a value has its default. */
-export const envClaims = (files: readonly EnvFile[], ...keys: readonly string[]): EnvClaim[] =>
+export const envValuesInFiles = (files: readonly EnvFile[], ...keys: readonly string[]): EnvValueInFile[] =>
   files.flatMap(({ file, values }) =>
     keys.flatMap(key => (values[key] === undefined || values[key] === '' ? [] : [{ file, key, value: values[key] }])),
   );
@@ -79,7 +79,7 @@ export const envClaims = (files: readonly EnvFile[], ...keys: readonly string[])
  * Returns the value that all claims share, or undefined if there are no claims.
  * @param problems gets a sentence with the first two files that disagree, and their values
  */
-export function agreedValue(all: readonly EnvClaim[], problems: string[]): string | undefined {
+export function consistentEnvValue(all: readonly EnvValueInFile[], problems: string[]): string | undefined {
   const [first] = all;
   const other = all.find(({ value }) => value !== first?.value);
   if (first !== undefined && other !== undefined)
@@ -87,14 +87,14 @@ export function agreedValue(all: readonly EnvClaim[], problems: string[]): strin
   return first?.value;
 }
 
-const describeClaim = ({ file, key, value, implied }: EnvClaim): string =>
+const describeClaim = ({ file, key, value, implied }: EnvValueInFile): string =>
   `${key} is ${value} in ${file}${implied === true ? ' (the default)' : ''}`;
 
-/** Does the same as `agreedValue` for whole numbers. Any other value is a problem, and the result is undefined. */
-export function agreedNumber(all: readonly EnvClaim[], problems: string[]): number | undefined {
+/** Does the same as `consistentEnvValue` for whole numbers. Any other value is a problem, and the result is undefined. */
+export function consistentEnvNumber(all: readonly EnvValueInFile[], problems: string[]): number | undefined {
   const bad = all.find(({ value }) => !/^[0-9]{1,9}$/.test(value));
   if (bad === undefined) {
-    const value = agreedValue(all, problems);
+    const value = consistentEnvValue(all, problems);
     return value === undefined ? undefined : Number(value);
   }
   problems.push(`${bad.file}: ${bad.key} is "${bad.value}", but should be a number.`);

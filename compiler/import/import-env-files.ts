@@ -1,13 +1,13 @@
 import { BE_PORT_VARIABLES } from '../emit/env-files.ts';
 import { type BePortName, bePortNames, defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
 import {
-  agreedNumber,
-  agreedValue,
   type ContainerEnv,
+  consistentEnvNumber,
+  consistentEnvValue,
   describeUnimportedLines,
-  type EnvClaim,
   type EnvFile,
-  envClaims,
+  type EnvValueInFile,
+  envValuesInFiles,
   extraContainerEnv,
   parseEnvFile,
 } from './env-file.ts';
@@ -66,11 +66,11 @@ export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string |
   const problems: string[] = [];
   const machines = hosts.map(host => machineOf(host, problems));
   const files = machines.flatMap(({ app, fe, be }) => [app, ...(fe === null ? [] : [fe]), ...be]);
-  const master = agreedValue(envClaims(files, 'MASTER_HOST', 'MASTER_FE_HOST'), problems);
+  const master = consistentEnvValue(envValuesInFiles(files, 'MASTER_HOST', 'MASTER_FE_HOST'), problems);
   if (master === undefined) problems.push(`MASTER_HOST is missing in ${hosts.map(({ app }) => app.file).join(', ')}.`);
-  const replication = agreedNumber(envClaims(files, 'DEFAULT_REPLICATION_NUM'), problems);
-  const kafka = agreedValue(envClaims(files, 'KAFKA_HOST'), problems);
-  const name = agreedValue(envClaims(files, 'CLUSTER'), problems);
+  const replication = consistentEnvNumber(envValuesInFiles(files, 'DEFAULT_REPLICATION_NUM'), problems);
+  const kafka = consistentEnvValue(envValuesInFiles(files, 'KAFKA_HOST'), problems);
+  const name = consistentEnvValue(envValuesInFiles(files, 'CLUSTER'), problems);
   const fePorts = portsOfFes(machines, problems);
   const addresses = addressesOf(machines, master, problems);
   const found = machines.map((machine, index) => ({
@@ -131,10 +131,10 @@ function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<R
     const [key] = feKeys[name];
     const silent = fes.filter(({ values }) => values[key] === undefined);
     const implied = silent.map(
-      ({ file }): EnvClaim => ({ file, key, value: String(defaultPort(name)), implied: true }),
+      ({ file }): EnvValueInFile => ({ file, key, value: String(defaultPort(name)), implied: true }),
     );
-    const asked = name === 'query_port' ? envClaims(bes, 'FE_QUERY_PORT') : [];
-    const port = agreedNumber([...envClaims(fes, ...feKeys[name]), ...implied, ...asked], problems);
+    const asked = name === 'query_port' ? envValuesInFiles(bes, 'FE_QUERY_PORT') : [];
+    const port = consistentEnvNumber([...envValuesInFiles(fes, ...feKeys[name]), ...implied, ...asked], problems);
     if (port !== undefined) ports[name] = port;
   }
   return ports;
@@ -143,8 +143,8 @@ function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<R
 function addressesOf(machines: readonly Machine[], master: string | undefined, problems: string[]): string[] {
   const seen = new Map<string, string>();
   for (const { app, fe, be } of machines) {
-    const address = agreedValue(
-      [...envClaims([app], 'LOCAL_HOST'), ...envClaims([...(fe === null ? [] : [fe]), ...be], 'HOST_IP')],
+    const address = consistentEnvValue(
+      [...envValuesInFiles([app], 'LOCAL_HOST'), ...envValuesInFiles([...(fe === null ? [] : [fe]), ...be], 'HOST_IP')],
       problems,
     );
     const written = app.values['LOCAL_HOST'];
@@ -196,7 +196,7 @@ function isObserver({ file, values }: EnvFile, problems: string[]): boolean {
 function portsOfBe(file: EnvFile, problems: string[]): Partial<Record<BePortName, number>> {
   const ports: Partial<Record<BePortName, number>> = {};
   for (const name of bePortNames) {
-    const port = agreedNumber(envClaims([file], BE_PORT_VARIABLES[name]), problems);
+    const port = consistentEnvNumber(envValuesInFiles([file], BE_PORT_VARIABLES[name]), problems);
     if (port !== undefined && port !== defaultPort(name)) ports[name] = port;
   }
   return ports;

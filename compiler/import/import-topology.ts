@@ -8,7 +8,7 @@ import { parseClusterYaml } from '../source/parse.ts';
 import { lineNumberAt } from '../source/span.ts';
 import { serversOfInventory } from './ansible-inventory.ts';
 import { AnsibleInventory } from './inventory.ts';
-import { groupByKey, ImportLedger } from './ledger.ts';
+import { groupByKey, ImportedKeyTracker } from './ledger.ts';
 import { HostEntryBuilder } from './machine-entry.ts';
 import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts';
 import { isIniInventory, readIniInventory, readYamlInventory } from './read-inventory.ts';
@@ -32,7 +32,7 @@ export const isTopology = (text: string): boolean =>
  */
 export function importTopology(text: string, version: string | null, out = 'cluster.yaml'): ImportResult {
   try {
-    const ledger = new ImportLedger();
+    const ledger = new ImportedKeyTracker();
     const read = readTopology(text, ledger, out);
     const found = describeCluster(read instanceof AnsibleInventory ? serversOfInventory(read) : read, ledger);
     return writeClusterYaml({ ...found, title: TITLE, version, notes: ledger.sentences() });
@@ -48,7 +48,11 @@ const TITLE = 'Imported from a file that does not say everything: check version,
  * Returns the inventory of Ansible in a text, or the servers of its topology of StarGo.
  * @throws ImportError if it is neither
  */
-export function readTopology(written: string, ledger: ImportLedger, out: string): AnsibleInventory | ImportedServer[] {
+export function readTopology(
+  written: string,
+  ledger: ImportedKeyTracker,
+  out: string,
+): AnsibleInventory | ImportedServer[] {
   // A web page has no-break spaces where the file had blanks.
   const text = written.replaceAll('\u00a0', ' ');
   if (isIniInventory(text)) return readIniInventory(text, ledger);
@@ -85,7 +89,7 @@ function readYaml(text: string, out: string): PlainMapping {
 
 function describeCluster(
   servers: readonly ImportedServer[],
-  ledger: ImportLedger,
+  ledger: ImportedKeyTracker,
 ): Omit<FoundCluster, 'title' | 'version' | 'notes'> {
   const machines = [...groupByKey(servers, ({ address }) => address)];
   const fes = machines.flatMap(([, all]) => all.find(({ role }) => isFeRole(role)) ?? []);
@@ -141,7 +145,7 @@ const isGroup = (value: unknown): boolean =>
  * Finds the servers in a topology of StarGo.
  * @throws ImportError if an entry names no machine
  */
-function serversOfTopology(root: PlainMapping, ledger: ImportLedger): ImportedServer[] {
+function serversOfTopology(root: PlainMapping, ledger: ImportedKeyTracker): ImportedServer[] {
   const isRead = ([part, value]: [string, unknown]): boolean =>
     Object.hasOwn(STARGO_SERVER_LISTS, part) || (part === 'global' && isPlainMapping(value));
   const others = Object.entries(root).filter(entry => !isRead(entry));

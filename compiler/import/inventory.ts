@@ -1,5 +1,5 @@
 import { splitPort } from '../contract/address.ts';
-import type { ImportLedger, SourceSetting } from './ledger.ts';
+import type { ImportedKeyTracker, SourceSetting } from './ledger.ts';
 import type { PlainMapping } from './mapping.ts';
 import { ImportError } from './server.ts';
 
@@ -27,9 +27,9 @@ export interface InventoryMachine {
 export class AnsibleInventory {
   readonly groups = new Map<string, InventoryGroup>();
   readonly machines = new Map<string, InventoryMachine>();
-  readonly ledger: ImportLedger;
+  readonly ledger: ImportedKeyTracker;
 
-  constructor(ledger: ImportLedger) {
+  constructor(ledger: ImportedKeyTracker) {
     this.ledger = ledger;
   }
 

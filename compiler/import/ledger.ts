@@ -21,7 +21,7 @@ type Place = Pick<SourceSetting, 'part' | 'machine'>;
  * Tracks every key of the imported file, and which of them reached cluster.yaml. All values are read through it, so
  * every key that the import does not know or understand is reported to the user.
  */
-export class ImportLedger {
+export class ImportedKeyTracker {
   private readonly unused = new Set<SourceSetting>();
   private readonly notes = new Set<string>();
 

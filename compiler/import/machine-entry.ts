@@ -1,11 +1,11 @@
-import { type CleanValue, parseAsSchemaValue, parseScalar } from '../forms/clean-value.ts';
+import { type PlainYamlValue, parseAsSchemaValue, parseScalar } from '../forms/clean-value.ts';
 import { type BePortName, bePortNames, defaultPort } from '../ports/names.ts';
 import { confKeyRefusal } from '../rules/conf.ts';
 import { folderOfInstance } from '../rules/folders.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import type { SchemaNode } from '../schema/keys.ts';
 import { SSH_KEY_SYNONYMS } from '../schema/misplaced-keys.ts';
-import type { ImportLedger } from './ledger.ts';
+import type { ImportedKeyTracker } from './ledger.ts';
 import { type PlainMapping, withoutEmptyValues } from './mapping.ts';
 import { type ImportedServer, isFeRole } from './server.ts';
 
@@ -16,9 +16,9 @@ const HEAP = schemaDefinitions.resources.properties.fe_heap;
 /** Builds the entry of `hosts` for the nodes of one machine. */
 export class HostEntryBuilder {
   private readonly servers: readonly ImportedServer[];
-  private readonly ledger: ImportLedger;
+  private readonly ledger: ImportedKeyTracker;
 
-  constructor(servers: readonly ImportedServer[], ledger: ImportLedger) {
+  constructor(servers: readonly ImportedServer[], ledger: ImportedKeyTracker) {
     this.servers = servers;
     this.ledger = ledger;
   }
@@ -76,15 +76,15 @@ export class HostEntryBuilder {
     server: ImportedServer | undefined,
     names: readonly string[],
     schema: SchemaNode,
-  ): CleanValue | undefined {
+  ): PlainYamlValue | undefined {
     return this.ledger.take(server?.settings ?? [], names, text => parseAsSchemaValue(text, schema));
   }
 
-  private folders({ settings }: ImportedServer, schema: SchemaNode): CleanValue | undefined {
+  private folders({ settings }: ImportedServer, schema: SchemaNode): PlainYamlValue | undefined {
     return this.ledger.takeList(settings, STORAGE_KEYS, text => parseAsSchemaValue(text, schema));
   }
 
-  private heap({ settings }: ImportedServer): CleanValue | undefined {
+  private heap({ settings }: ImportedServer): PlainYamlValue | undefined {
     // StarGo gives the heap as a bare number of MiB, so add the unit.
     return this.ledger.take(settings, ['java_heap_mem'], text =>
       parseAsSchemaValue(text.replace(/^\d+$/, '$&M'), HEAP),
@@ -123,7 +123,7 @@ export class HostEntryBuilder {
    * @param position among the BEs and the compute node of the machine: only the first has StarRocks' ports by default
    */
   private ports(server: ImportedServer, position: number): PlainMapping {
-    const ports = bePortNames.map((name): [string, CleanValue | undefined] => {
+    const ports = bePortNames.map((name): [string, PlainYamlValue | undefined] => {
       const port = this.value(server, [name, ...(PORT_SYNONYMS[name] ?? [])], schemaDefinitions[name]);
       return [name, position === 0 && port === defaultPort(name) ? undefined : port];
     });
@@ -134,7 +134,10 @@ export class HostEntryBuilder {
    * Returns the folder of the first BE. Those of further BEs are derived from it, so any that differ are reported as
    * not imported.
    */
-  private folderOfBes([first, ...others]: readonly ImportedServer[], names: readonly string[]): CleanValue | undefined {
+  private folderOfBes(
+    [first, ...others]: readonly ImportedServer[],
+    names: readonly string[],
+  ): PlainYamlValue | undefined {
     const folder = this.value(first, names, FOLDERS.be_log);
     if (typeof folder !== 'string') return undefined;
     for (const [index, { settings }] of others.entries())
@@ -150,7 +153,7 @@ export class HostEntryBuilder {
     const names = all
       .map(({ name }) => name)
       .filter(name => name === 'run_mode' || !confKeyRefusal(name, `${kind}_conf`));
-    const lines = names.map((name): [string, CleanValue | undefined] => {
+    const lines = names.map((name): [string, PlainYamlValue | undefined] => {
       const text = this.ledger.take(all, [name], one => (one.includes('{{') ? undefined : one));
       if (text === undefined || (name === 'run_mode' && text === 'shared_nothing')) return [name, undefined];
       return [name, parseScalar(text)];

@@ -1,5 +1,5 @@
 import { AnsibleInventory, type InventoryGroup } from './inventory.ts';
-import type { ImportLedger } from './ledger.ts';
+import type { ImportedKeyTracker } from './ledger.ts';
 import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts';
 import { ImportError } from './server.ts';
 
@@ -23,7 +23,7 @@ export function isIniInventory(text: string): boolean {
  * @throws ImportError for a line that Ansible does not read either. A line may hold a password, so only its number is
  * shown.
  */
-export function readIniInventory(text: string, ledger: ImportLedger): AnsibleInventory {
+export function readIniInventory(text: string, ledger: ImportedKeyTracker): AnsibleInventory {
   const inventory = new AnsibleInventory(ledger);
   const declared = new Set(['all', 'ungrouped']);
   let [group, section] = [inventory.group('ungrouped'), 'hosts'];
@@ -103,7 +103,7 @@ function scalarValue(literal: string): string {
  * Reads an inventory of Ansible in YAML or JSON.
  * @throws ImportError if a pattern names no machines
  */
-export function readYamlInventory(root: PlainMapping, ledger: ImportLedger): AnsibleInventory {
+export function readYamlInventory(root: PlainMapping, ledger: ImportedKeyTracker): AnsibleInventory {
   const inventory = new AnsibleInventory(ledger);
   const add = (name: string, written: unknown, above: string): InventoryGroup => {
     const group = inventory.group(name);

@@ -1,6 +1,11 @@
 import { bracketIpv6, hostPort } from '../contract/address.ts';
 import { type MonitoringKind, TOOL_DATA_FOLDERS, type ToolName } from '../contract/cluster-json.ts';
-import { type ComposeService, composeVolumes, confinedToolService, loggingAndLabels } from '../emit/compose.ts';
+import {
+  type ComposeService,
+  composeVolumes,
+  leastPrivilegeComposeSettings,
+  loggingAndLabels,
+} from '../emit/compose.ts';
 import { embeddedFileMounts, GENERATED_NOTICE, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Cluster, ContainerFile, Host, MonitoringSettings } from '../model/cluster.ts';
 import { renderAlertRules } from './alerts.ts';
@@ -21,7 +26,7 @@ export function monitoringServices({ address, monitoring }: Host): (readonly [To
 }
 
 const commonSettings = (kind: MonitoringKind): ComposeService => ({
-  ...confinedToolService(kind),
+  ...leastPrivilegeComposeSettings(kind),
   // If the machine runs out of memory, the kernel kills these first, and not StarRocks.
   oom_score_adj: 1000,
   restart: 'unless-stopped',

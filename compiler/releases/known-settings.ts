@@ -97,7 +97,9 @@ export const sqlVariableDefault = (name: string, release: string): string | unde
   seriesOf(release) === VARIABLE_DEFAULTS_SERIES ? variableDefaults.get(name) : undefined;
 
 /** A new cluster sets these itself, so `= DEFAULT` would give them another value than it has (GlobalStateMgr.java). */
-export const VARIABLES_SET_AT_FOUNDING: ReadonlyMap<string, string> = new Map([['enable_adaptive_sink_dop', 'true']]);
+export const VARIABLES_SET_BY_NEW_CLUSTER: ReadonlyMap<string, string> = new Map([
+  ['enable_adaptive_sink_dop', 'true'],
+]);
 
 /**
  * SET GLOBAL refuses these: they are read-only, or belong to one session (GlobalVariable.java, SessionVariable.java).

@@ -116,7 +116,7 @@ export const FIRST_RELEASE_WITH = {
  * The first patches whose FEs mask the keys in CREATE REPOSITORY, by series; later series do so from the beginning.
  * Earlier ones write them into their logs (pull request 67367, in the branches since January 2026).
  */
-export const FIRST_PATCHES_MASKING_KEYS: readonly string[] = ['3.5.12', '4.0.4'];
+export const FIRST_RELEASES_MASKING_BUCKET_KEYS: readonly string[] = ['3.5.12', '4.0.4'];
 
 /** A line of be.conf with which a BE writes data that no series before `since` can read. */
 export interface IrreversibleSetting {

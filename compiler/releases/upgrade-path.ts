@@ -8,7 +8,7 @@ import {
   UPGRADE_PREREQUISITES,
 } from './release-table.ts';
 
-export interface RequiredDetour {
+export interface VersionChangeObstacle {
   /** A clause without a full stop. */
   readonly why: string;
   /** A sentence that says what to write into cluster.yaml instead, or what to do before. */
@@ -19,7 +19,7 @@ export interface RequiredDetour {
  * Returns the reason why a node must not go from one release directly to the other, or null if it may.
  * @param kind a BE may go back further than an FE, because only FEs write metadata
  */
-export function requiredDetour(kind: 'fe' | 'be', from: string, to: string): RequiredDetour | null {
+export function directVersionChangeObstacle(kind: 'fe' | 'be', from: string, to: string): VersionChangeObstacle | null {
   const up = compareReleases(from, to) < 0;
   if (!areNeighbours(seriesOf(from), seriesOf(to))) {
     return {
@@ -42,7 +42,7 @@ function areNeighbours(one: string, other: string): boolean {
   return major === otherMajor && Math.abs((minor ?? 0) - (otherMinor ?? 0)) === 1;
 }
 
-function startTooLow(from: string, to: string): RequiredDetour | null {
+function startTooLow(from: string, to: string): VersionChangeObstacle | null {
   if (seriesOf(from) === seriesOf(to)) return null;
   const start = UPGRADE_PREREQUISITES.find(one => one.into === seriesOf(to) && !isAtLeast(from, one.lowest));
   if (start === undefined) return null;
@@ -52,7 +52,7 @@ function startTooLow(from: string, to: string): RequiredDetour | null {
   };
 }
 
-const manualDowngrade = (from: string, to: string): RequiredDetour | null =>
+const manualDowngrade = (from: string, to: string): VersionChangeObstacle | null =>
   seriesOf(from) === '3.3' && seriesOf(to) === '3.2'
     ? {
         why: 'all schema changes must be finished and forgotten before 3.2 can read the metadata, which only a person can check',
@@ -67,7 +67,7 @@ function floorOf(from: string, to: string): DowngradeFloor | undefined {
     .at(-1);
 }
 
-function belowFloor(from: string, to: string): RequiredDetour | null {
+function belowFloor(from: string, to: string): VersionChangeObstacle | null {
   const floor = floorOf(from, to);
   if (floor === undefined || isAtLeast(to, floor.lowest)) return null;
   return {

@@ -3,12 +3,12 @@ import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';
 import {
+  BAD_PATH_SEGMENT_MESSAGE,
   checkBucketSettings,
+  hasDotOrEmptyPathSegment,
   hasRegionOrEndpoint,
   hasS3Keys,
-  hasUnnamedFolder,
   NO_REGION_OR_ENDPOINT,
-  UNNAMED_FOLDER_MESSAGE,
 } from './bucket.ts';
 import type { ClusterDraft } from './draft.ts';
 
@@ -37,7 +37,7 @@ export function checkBackupSettings({ backup }: ClusterDraft): SourceFinding[] {
       'Choose a name without `?`, `[`, `{` and `:`.',
     );
   // URLs drop `.`, `..` and empty folders, but buckets keep them, so the backup would be looked for in the wrong place.
-  if (hasUnnamedFolder(value)) return refuse(UNNAMED_FOLDER_MESSAGE, 'Write the plain path in the bucket.');
+  if (hasDotOrEmptyPathSegment(value)) return refuse(BAD_PATH_SEGMENT_MESSAGE, 'Write the plain path in the bucket.');
   // Look for the bucket's keys only under `secrets`: a backup reads them from the environment, never from `properties`.
   const secrets = { ...backup, properties: [] };
   return [

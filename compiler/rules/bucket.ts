@@ -89,10 +89,10 @@ function checkBucketAddress({ location, properties }: Addressed): SourceFinding[
 }
 
 /** Whether the path after the bucket has `.`, `..` or `//`. Extra slashes at its start or end do not count. */
-export const hasUnnamedFolder = (location: string): boolean =>
+export const hasDotOrEmptyPathSegment = (location: string): boolean =>
   /\/\.{1,2}(\/|$)|[^/]\/{2,}[^/]/.test(location.replace(/^\w+:\/\/[^/]*/, ''));
 
-export const UNNAMED_FOLDER_MESSAGE = 'The location has a folder that is `.`, `..` or without a name.';
+export const BAD_PATH_SEGMENT_MESSAGE = 'The location has a folder that is `.`, `..` or without a name.';
 
 const formatError = ({ at }: Pick<SourceFinding, 'at'>, reason: MessageAndHint | undefined): SourceFinding[] =>
   reason === undefined ? [] : [{ code: 'E_FORMAT', at, ...reason }];

@@ -5,7 +5,7 @@ import { isFeDefault } from '../releases/fe-default.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
-import { acceptsMount, containerConfFolder, containerFiles } from './container-files.ts';
+import { containerConfFolder, containerFiles, isAllowedFileMount } from './container-files.ts';
 import { type ClusterDraft, checkEachHost } from './draft.ts';
 
 type Kind = 'fe' | 'be';
@@ -87,7 +87,7 @@ function entryFor(missing: string, kind: Kind): string | undefined {
   const [key, source] = missing.startsWith(beside)
     ? [missing.slice(beside.length), '/path/on/the/machine']
     : [missing, missing];
-  return acceptsMount(kind, key, source) ? `${key}: ${source}` : undefined;
+  return isAllowedFileMount(kind, key, source) ? `${key}: ${source}` : undefined;
 }
 
 function hintFor(name: string, missing: string, kind: Kind): string {

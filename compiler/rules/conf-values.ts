@@ -1,5 +1,5 @@
 import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
-import { normalizeKind, parseBooleanWord, parseDurationMs } from '../forms/value-kinds.ts';
+import { normalizeValueOfKind, parseBooleanWord, parseDurationMs } from '../forms/value-kinds.ts';
 import { type ConfValueKind, confValueKind, maxConfInteger } from '../releases/known-settings.ts';
 import type { ConfMappingKind } from '../schema/keys.ts';
 import { type ConfLines, confValueText } from '../schema/settings.ts';
@@ -70,7 +70,7 @@ function kindOf(name: string, reader: ConfMappingKind): ConfValueKind | undefine
  * @param isKnown the key takes only true and false; others may mean something else by `1`
  */
 function readBoolean(name: string, text: string, reader: ConfMappingKind, isKnown: boolean): ConfValueReading {
-  const known = isKnown ? normalizeKind('truth', text) : undefined;
+  const known = isKnown ? normalizeValueOfKind('truth', text) : undefined;
   const meant = known === undefined ? parseBooleanWord(text) : known === 'true';
   const isRead = reader === 'be_conf' ? /^(true|false|1|0)$/i.test(text) : /^true$/i.test(text) || meant === false;
   if (isRead || (meant === undefined && !isKnown)) return {};
@@ -111,11 +111,11 @@ function numberIn(text: string, kind: keyof typeof forms, name: string): string 
   const isRead = (clean: string): boolean => forms[kind].form.test(clean);
   if (kind === 'memory') {
     const [, amount, unit] = /^(\d*\.?\d+) *([KMGT])i?b$/i.exec(text) ?? [];
-    return amount === undefined ? normalizeKind('share', text, isRead) : `${amount}${unit}`;
+    return amount === undefined ? normalizeValueOfKind('share', text, isRead) : `${amount}${unit}`;
   }
   // `1,500` is ambiguous where fractions are allowed: many countries write 1.5 that way.
   if (kind === 'number' && /^\d+,\d+$/.test(text)) return undefined;
-  const whole = normalizeKind('whole', text, isRead);
+  const whole = normalizeValueOfKind('whole', text, isRead);
   if (whole !== undefined) return whole;
   const [, bytesOfUnit = Number.NaN] = SIZE_UNIT_SUFFIXES.find(([end]) => end.test(name)) ?? [];
   const amount = (bytesIn(text) ?? Number.NaN) / bytesOfUnit;
@@ -124,14 +124,14 @@ function numberIn(text: string, kind: keyof typeof forms, name: string): string 
   const count = unit === 0 ? Number.NaN : (parseDurationMs(text) ?? Number.NaN) / unit;
   if (Number.isInteger(count)) return String(count);
   if (!/_percent(age)?$/.test(name)) return undefined;
-  const [, percent] = /^(\d+(?:\.\d+)?) *%$/.exec(normalizeKind('share', text) ?? text) ?? [];
+  const [, percent] = /^(\d+(?:\.\d+)?) *%$/.exec(normalizeValueOfKind('share', text) ?? text) ?? [];
   return percent !== undefined && Number(percent) > 0 && isRead(percent) ? percent : undefined;
 }
 
 /** Returns the bytes of an amount. One such as `1.1G`, which is not a whole number of bytes, is rounded down to MiB. */
 function bytesIn(text: string): number | undefined {
-  const exact = normalizeKind('bytes', text);
-  return exact === undefined ? parseSize(normalizeKind('size', text) ?? '') : Number(exact);
+  const exact = normalizeValueOfKind('bytes', text);
+  return exact === undefined ? parseSize(normalizeValueOfKind('size', text) ?? '') : Number(exact);
 }
 
 function hintFor(text: string, kind: keyof typeof forms): string {

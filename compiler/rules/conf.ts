@@ -1,6 +1,6 @@
 import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { normalizeKind, parseBooleanWord } from '../forms/value-kinds.ts';
+import { normalizeValueOfKind, parseBooleanWord } from '../forms/value-kinds.ts';
 import { bePortNames, fePortNames } from '../ports/names.ts';
 import { isAtLeast } from '../releases/compare.ts';
 import { type ConfFile, STRICT_BOOLEAN_KEYS } from '../releases/known-settings.ts';
@@ -157,7 +157,7 @@ export const userConfLines = (conf: ConfLines): Record<string, string> =>
  * declaration, so no node restarts.
  */
 const withPlainFalse = (line: ConfLine): ConfLine =>
-  STRICT_BOOLEAN_KEYS.has(line.name) && normalizeKind('truth', confValueText(line.value)) === 'false'
+  STRICT_BOOLEAN_KEYS.has(line.name) && normalizeValueOfKind('truth', confValueText(line.value)) === 'false'
     ? { ...line, value: { kind: 'scalar', at: line.value.at, value: false, source: 'false' } }
     : line;
 

@@ -37,7 +37,7 @@ export const checkContainerFiles = (draft: ClusterDraft): SourceFinding[] =>
   ]);
 
 /** Tells whether `fe_files` or `be_files` takes a file or folder of the machine for a path in the container. */
-export const acceptsMount = (kind: Kind, target: string, source: string): boolean =>
+export const isAllowedFileMount = (kind: Kind, target: string, source: string): boolean =>
   reasonAgainst(target, kind) === undefined && isPath(source) && wrongContent(source, target) === undefined;
 
 /** Refuses names and values that cannot become a file of the container, and warns of secrets. */

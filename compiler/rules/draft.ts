@@ -13,11 +13,11 @@ import {
   type ConfLines,
   confLinesOf,
   confValueText,
-  firstWrittenNode,
+  highestPriorityYamlNode,
   type LocatedValues,
   mergeMappings,
-  type NodeLayers,
   readSettings,
+  type YamlNodesByPriority,
 } from '../schema/settings.ts';
 import { booleanValue, childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
 import { FILE_START, type Located, type Span } from '../source/span.ts';
@@ -71,7 +71,7 @@ export const hostMessagePrefix = ({ address }: DraftHost): string =>
   address === undefined ? '' : `On ${address.value}, `;
 
 /** The BEs that hold data. */
-export const storageBesOf = ({ be }: DraftHost): DraftBe[] => be.filter(({ index }) => index !== 'cn');
+export const besWithoutComputeNode = ({ be }: DraftHost): DraftBe[] => be.filter(({ index }) => index !== 'cn');
 
 export interface DraftBe extends Omit<LocatedValues<typeof BE_SCHEMA>, 'storage'> {
   readonly index: BeIndex;
@@ -91,7 +91,7 @@ interface DraftFolder extends Partial<LocatedValues<typeof schemaDefinitions.sto
  * Reads the rules' view of a file.
  * @param root the file after `renameLegacyKeys`, because only the present names of keys count
  */
-export function draftOf(root: YamlNode): ClusterDraft {
+export function readClusterDraft(root: YamlNode): ClusterDraft {
   const values = readSettings(CLUSTER_SCHEMA, [root]);
   const shared = childNode(root, 'shared_data');
   const backup = childNode(root, 'backup');
@@ -153,7 +153,7 @@ function hostOf(entry: YamlNode, defaults: YamlNode | undefined, isShared: boole
   const values = readSettings(schemaDefinitions.defaults, [...described, defaults]);
   const address = textValue(entry) ?? own.address;
   const at = address?.at ?? entry.at;
-  const both = (key: keyof typeof values): NodeLayers => [childNode(entry, key), childNode(defaults, key)];
+  const both = (key: keyof typeof values): YamlNodesByPriority => [childNode(entry, key), childNode(defaults, key)];
   const conf = both('be_conf');
   const bes = isShared
     ? { be: [], be_conf: values.be_conf, surplus: undefined }
@@ -182,10 +182,13 @@ type Bes = Pick<DraftHost, 'be' | 'be_conf' | 'surplus'>;
  * Reads the BE instances of a host.
  * @param of.conf the lines for all BEs of the host
  */
-function instancesOf(be: NodeLayers, { ports, conf, at }: { ports: NodeLayers; conf: NodeLayers; at: Span }): Bes {
+function instancesOf(
+  be: YamlNodesByPriority,
+  { ports, conf, at }: { ports: YamlNodesByPriority; conf: YamlNodesByPriority; at: Span },
+): Bes {
   const shared = confLinesOf(conf);
   // `none` at the host replaces the default, but a mapping at the host is merged with it.
-  if (textValue(firstWrittenNode(be))?.value === 'none') return { be: [], be_conf: shared, surplus: undefined };
+  if (textValue(highestPriorityYamlNode(be))?.value === 'none') return { be: [], be_conf: shared, surplus: undefined };
   const all = mergeMappings(be);
   const own = listItems(childNode(all, 'instances'));
   const { count: described } = schemaDefinitions.be.properties;
@@ -209,8 +212,12 @@ function instancesOf(be: NodeLayers, { ports, conf, at }: { ports: NodeLayers; c
 }
 
 /** Adds the compute node of the host, if it has one. The lines of `be_conf` hold for it too. */
-function withComputeNode(bes: Bes, cn: NodeLayers, of: { conf: NodeLayers; at: Span; byDefault: boolean }): Bes {
-  const chosen = firstWrittenNode(cn);
+function withComputeNode(
+  bes: Bes,
+  cn: YamlNodesByPriority,
+  of: { conf: YamlNodesByPriority; at: Span; byDefault: boolean },
+): Bes {
+  const chosen = highestPriorityYamlNode(cn);
   if (
     chosen === undefined ? !of.byDefault : booleanValue(chosen)?.value === false || textValue(chosen)?.value === 'none'
   )

@@ -40,7 +40,8 @@ const javaOptions = /^(JAVA_OPTS(_FOR_JDK_\w+)?|LIBHDFS_OPTS)$/;
 const heap = /^FE_(ENABLE_AUTO_JVM_XMX_DETECT|JVM_XMX_PERCENTAGE)$/;
 
 /** Every JVM reads options from these variables too. */
-export const isReadByJvm = (name: string): boolean => /^(JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS)$/.test(name);
+export const isJvmOptionsVariable = (name: string): boolean =>
+  /^(JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS)$/.test(name);
 
 /** Variables that only the entrypoints of StarRocks' images read, which are for Kubernetes. */
 const KUBERNETES_VARIABLES = /^(HOST_TYPE|FE_SERVICE_NAME|CONFIGMAP_MOUNT_PATH|LOG_CONSOLE|POD_\w+)$/;
@@ -63,7 +64,7 @@ function reasonAgainst(name: string, owner: Owner): MessageAndHint | undefined {
   if (KUBERNETES_VARIABLES.test(name)) return refuse("is read only by the entrypoints of StarRocks' images.");
   if (name === 'MYSQL_PWD')
     return refuse("is root's password, which no machine needs: the deploy registers the nodes.");
-  if (owner.endsWith('secrets') && isReadByJvm(name))
+  if (owner.endsWith('secrets') && isJvmOptionsVariable(name))
     return refuse('would be in the log: every JVM prints it when it starts.');
   if (name === 'PATH') return refuse('would hide the programs of the image.');
   return undefined;

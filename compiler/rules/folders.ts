@@ -1,7 +1,7 @@
 import { isNameAddress } from '../contract/address.ts';
 import type { BeIndex } from '../contract/cluster-json.ts';
 import type { SourceFinding } from '../diagnostics/diagnostic.ts';
-import { beFolderName, stateFolderBeside } from '../emit/service-folders.ts';
+import { beFolderName, stateCopyFolderBesideData } from '../emit/service-folders.ts';
 import { beLabel } from '../ports/names.ts';
 import type { Located, Span } from '../source/span.ts';
 import { isLoopback } from './addresses.ts';
@@ -89,7 +89,7 @@ function checkHost(host: DraftHost, sandbox: boolean): SourceFinding[] {
       findings.push(...claim(taken, { folder: path.value, owner, at: path.at }, host));
       // The BE keeps its state in a folder beside its first data folder, on the same disk.
       if (position === 0)
-        taken.push({ folder: stateFolderBeside(path.value), owner: `the state of ${owner}`, at: path.at });
+        taken.push({ folder: stateCopyFolderBesideData(path.value), owner: `the state of ${owner}`, at: path.at });
     }
   }
   return [...findings, ...ownFolders(host).flatMap(folder => checkOwn(folder, { host, taken, sandbox }))];
@@ -111,7 +111,7 @@ function ownFolders({ folders, fe, be }: DraftHost): OwnFolder[] {
   };
   const ofFe = [
     ...one('fe_meta', 'the FE'),
-    ...one('fe_meta', 'the state of the FE', stateFolderBeside),
+    ...one('fe_meta', 'the state of the FE', stateCopyFolderBesideData),
     ...one('fe_log', 'the FE'),
   ];
   const ofBes = (['be_log', 'be_spill'] as const).flatMap(name =>

@@ -9,7 +9,7 @@ import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { textValue } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
 import type { ClusterDraft, DraftHost } from './draft.ts';
-import { isReadByJvm } from './environment.ts';
+import { isJvmOptionsVariable } from './environment.ts';
 import { secretProperties } from './secret-detection.ts';
 
 type Kind = 'fe' | 'be';
@@ -32,7 +32,7 @@ export function checkJavaOptions({ hosts, starrocks: { version } }: ClusterDraft
   const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.written.at.start}`);
   return lines.flatMap(line => {
     const options = splitJavaOptions(line.written.value);
-    const unread = isReadByJvm(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
+    const unread = isJvmOptionsVariable(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
     return unread.length > 0 ? [misread(unread, line, version?.value)] : checkLine(line, options, version?.value);
   });
 }
@@ -44,7 +44,7 @@ const linesOf = (host: DraftHost): Line[] => [
     return written === undefined ? [] : [{ name, kind, written }];
   }),
   ...host.fe_env.flatMap(({ name, value }) => {
-    const written = isReadByJvm(name) ? textValue(value) : undefined;
+    const written = isJvmOptionsVariable(name) ? textValue(value) : undefined;
     return written === undefined ? [] : [{ name, kind: 'fe' as const, written }];
   }),
 ];
@@ -129,7 +129,7 @@ function refuseForFe(option: string, name: string): Omit<SourceFinding, 'at'> | 
     return {
       // In an environment variable it is only a warning: the FE starts, and the option is either ignored or silently
       // overrides the heap of the conf file.
-      code: isReadByJvm(name) ? 'W_JAVA_OPTION' : 'E_VALUE',
+      code: isJvmOptionsVariable(name) ? 'W_JAVA_OPTION' : 'E_VALUE',
       message: `\`${option}\` is the heap of the FE.`,
       hint: 'Write it as `resources.fe_heap`.',
     };

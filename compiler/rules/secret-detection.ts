@@ -133,7 +133,7 @@ const LITERAL_SETTING = /^(?:([\w.]+) = (?!\$\{SECRET_)| +- ["']?(\w+)=)/gm;
  * it. A new secret stays an error.
  * @param text the file to which the findings refer
  */
-export function downgradeKnownSecrets(
+export function softenErrorsForCompiledSecrets(
   findings: readonly SourceFinding[],
   text: string,
   before: PreviousOutput,

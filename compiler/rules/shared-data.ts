@@ -1,7 +1,7 @@
 import type { BucketSettings } from '../contract/cluster-json.ts';
 import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
-import { normalizeKind } from '../forms/value-kinds.ts';
+import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { bePortNames } from '../ports/names.ts';
 import { isAtLeast } from '../releases/compare.ts';
 import { S3_PROPERTIES_KNOWN_UNTIL, S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
@@ -10,13 +10,13 @@ import { childNode, listItems, textValue, type YamlNode } from '../source/node.t
 import type { Located } from '../source/span.ts';
 import { isHostCountKnown } from './addresses.ts';
 import {
+  BAD_PATH_SEGMENT_MESSAGE,
   checkBucketSettings,
   hasBucketProperty,
+  hasDotOrEmptyPathSegment,
   hasRegionOrEndpoint,
   hasS3Keys,
-  hasUnnamedFolder,
   NO_REGION_OR_ENDPOINT,
-  UNNAMED_FOLDER_MESSAGE,
 } from './bucket.ts';
 import type { ClusterDraft } from './draft.ts';
 import type { ConfPorts } from './ports.ts';
@@ -92,9 +92,9 @@ function checkLocation(shared: DraftSharedData, version: Located<string> | undef
  * would leave that cluster no way out.
  */
 function checkFolders({ location }: DraftSharedData): SourceFinding[] {
-  if (location === undefined || !hasUnnamedFolder(location.value)) return [];
+  if (location === undefined || !hasDotOrEmptyPathSegment(location.value)) return [];
   const hint = 'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
-  return [{ code: 'W_SHARED_DATA', at: location.at, message: UNNAMED_FOLDER_MESSAGE, hint }];
+  return [{ code: 'W_SHARED_DATA', at: location.at, message: BAD_PATH_SEGMENT_MESSAGE, hint }];
 }
 
 /**
@@ -109,7 +109,7 @@ function checkBucket(location: Located<string>, shared: DraftSharedData): Source
   if (!hasRegionOrEndpoint(shared)) return refuse(...NO_REGION_OR_ENDPOINT);
   const values = confLinesAsRecord(shared.properties);
   const isOn = (name: string): boolean =>
-    has(name) && normalizeKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
+    has(name) && normalizeValueOfKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
   if (
     hasS3Keys(shared) ||
     ['use_instance_profile', 'use_aws_sdk_default_behavior', 'use_web_identity_token_file'].some(isOn)

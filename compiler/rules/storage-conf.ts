@@ -2,7 +2,7 @@
 
 import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { plural } from '../diagnostics/wording.ts';
-import { type CleanValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
+import { type PlainYamlValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
 import { asksForSharedData } from './draft.ts';
 import { holdsSecret, isSurelySecret, secretInGitFinding, suggestEnvName } from './secret-detection.ts';
@@ -74,7 +74,7 @@ export const storageConfLines = ({ fe_conf, fe_secrets }: FeLines): ConfLines =>
 export function sharedDataHint(host: FeLines): string {
   const all = storageConfLines(host).flatMap(line => toSharedDataSetting(line, host) ?? []);
   const location = all.find(({ under }) => under === 'location')?.value;
-  const under = (key: 'properties' | 'secrets'): Record<string, CleanValue> => {
+  const under = (key: 'properties' | 'secrets'): Record<string, PlainYamlValue> => {
     const lines = all.flatMap(one => (one.under === key ? [[one.name, parseScalar(one.value)]] : []));
     return lines.length === 0 ? {} : { [key]: Object.fromEntries(lines) };
   };

@@ -3,7 +3,7 @@ import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { plural } from '../diagnostics/wording.ts';
 import { addressKind, allAddressesValid, isHostCountKnown, isMachineAddress } from './addresses.ts';
-import { type ClusterDraft, type DraftHost, storageBesOf } from './draft.ts';
+import { besWithoutComputeNode, type ClusterDraft, type DraftHost } from './draft.ts';
 
 /** Checks that master_host is one of the hosts and has a follower, because an observer cannot found a cluster. */
 export function checkMasterHost({ master_host, hosts }: ClusterDraft): SourceFinding[] {
@@ -76,8 +76,8 @@ export function checkReplication({
 }: ClusterDraft): SourceFinding[] {
   if (isShared) return [];
   const { value, at } = default_replication_num;
-  const backends = hosts.reduce((sum, host) => sum + storageBesOf(host).length, 0);
-  const machines = hosts.filter(host => storageBesOf(host).length > 0).length;
+  const backends = hosts.reduce((sum, host) => sum + besWithoutComputeNode(host).length, 0);
+  const machines = hosts.filter(host => besWithoutComputeNode(host).length > 0).length;
   if (hosts.length === 0 || !isHostCountKnown(hosts)) return [];
   if (backends === 0) {
     return [
@@ -123,7 +123,7 @@ export function checkServices({ hosts, monitoring, clients, shared_data }: Clust
 }
 
 function checkPortsWithoutBe(host: DraftHost): SourceFinding[] {
-  if (host.ports === undefined || storageBesOf(host).length > 0) return [];
+  if (host.ports === undefined || besWithoutComputeNode(host).length > 0) return [];
   const message = `\`ports\` has no effect: ${host.address?.value ?? 'this host'} has no BE.`;
   const hint = host.be.length > 0 ? 'Write the ports of the compute node under `cn.ports`.' : 'Delete the line.';
   return [{ code: 'W_PORTS', at: host.ports, message, hint }];
@@ -132,7 +132,7 @@ function checkPortsWithoutBe(host: DraftHost): SourceFinding[] {
 function surplusInstances(host: DraftHost): SourceFinding[] {
   const { surplus } = host;
   if (surplus === undefined) return [];
-  const count = storageBesOf(host).length;
+  const count = besWithoutComputeNode(host).length;
   const message = `\`instances\` has an entry for BE ${count}, but \`count\` is ${count}, and the first BE is BE 0.`;
   return [{ code: 'E_BE_INSTANCES', at: surplus, message, hint: 'Raise `count`, or delete the entry.' }];
 }
@@ -158,7 +158,7 @@ const UNREADABLE_LINE_CODES: ReadonlySet<DiagnosticCode> = new Set<DiagnosticCod
  * Drops findings about the whole cluster while any line is not understood. A user who followed them would lower the
  * replicas or the memory because of a typo.
  */
-export const dropPrematureAdvice = (findings: readonly SourceFinding[]): readonly SourceFinding[] =>
+export const dropClusterAdviceIfLinesUnreadable = (findings: readonly SourceFinding[]): readonly SourceFinding[] =>
   findings.some(({ code }) => UNREADABLE_LINE_CODES.has(code))
     ? findings.filter(({ code }) => !CLUSTER_WIDE_CODES.has(code))
     : findings;

@@ -1,5 +1,5 @@
 import schema from './keys.json' with { type: 'json' };
-import type { ExampleType, ResolvedSchema, ValuesWithDefaults } from './settings.ts';
+import type { ResolvedSchema, TypeOfSchemaExamples, ValuesWithDefaults } from './settings.ts';
 
 export const { definitions: schemaDefinitions, properties: topLevelSchemas } = schema;
 
@@ -35,10 +35,10 @@ type Default<N> = N extends { readonly default: infer D } ? D : never;
 type AsWritten<N> = N extends { readonly additionalProperties: { readonly type: infer T } }
   ? Record<string, T extends string ? string : Scalar>
   : N extends { readonly properties: infer P }
-    ? { [K in keyof P]?: AsWritten<ResolvedSchema<P[K], K>> } | Extract<ExampleType<N> | Default<N>, Scalar>
+    ? { [K in keyof P]?: AsWritten<ResolvedSchema<P[K], K>> } | Extract<TypeOfSchemaExamples<N> | Default<N>, Scalar>
     : N extends { readonly items: infer I }
       ? AsWritten<I>[]
-      : ExampleType<N>;
+      : TypeOfSchemaExamples<N>;
 
 export type WrittenDefaults = AsWritten<typeof schemaDefinitions.defaults>;
 /** The long form of a host. */

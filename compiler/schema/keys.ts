@@ -17,7 +17,7 @@ export interface SchemaKey {
   readonly default: string | null;
   readonly examples: readonly unknown[];
   /** What a deploy does to a running cluster if this key changes; null for a mapping that only holds other keys. */
-  readonly edit: EditEffect | null;
+  readonly edit: KeyChangeImpact | null;
 }
 
 /** Keywords for editors, the README and tests; the validator ignores them. */
@@ -29,8 +29,8 @@ export interface SchemaNode {
   readonly description?: string;
   readonly default?: unknown;
   readonly 'x-default'?: string;
-  readonly 'x-edit'?: EditAnnotation;
-  /** The kind of value, which decides the forms that `normalizeKind` accepts. */
+  readonly 'x-edit'?: KeyChangeAnnotation;
+  /** The kind of value, which decides the forms that `normalizeValueOfKind` accepts. */
   readonly 'x-kind'?: string;
   readonly examples?: readonly unknown[];
   readonly pattern?: string;
@@ -102,7 +102,7 @@ function keyOf(owner: SchemaNode, path: string, name: string, node: SchemaNode):
     description: node.description ?? '',
     default: required ? null : (node['x-default'] ?? JSON.stringify(node.default)),
     examples: node.examples ?? [],
-    edit: node['x-edit'] === undefined ? null : readEditEffect(node['x-edit']),
+    edit: node['x-edit'] === undefined ? null : parseKeyChangeImpact(node['x-edit']),
   };
 }
 
@@ -124,20 +124,20 @@ const EDIT_CLAUSES = {
   immutable: 'is refused',
 } as const;
 
-export type EditClass = keyof typeof EDIT_CLAUSES;
+export type KeyChangeImpactKind = keyof typeof EDIT_CLAUSES;
 
 /**
  * The raw `x-edit` annotation of a key in cluster.schema.json. It says what a deploy does if the key's value changes.
  */
-export interface EditAnnotation {
+export interface KeyChangeAnnotation {
   readonly class: string;
   readonly services?: readonly string[];
   readonly shares?: boolean;
   readonly note?: string;
 }
 
-export interface EditEffect {
-  readonly class: EditClass;
+export interface KeyChangeImpact {
+  readonly class: KeyChangeImpactKind;
   /** The services whose containers the deploy recreates; only `restart` and `rolling` have them. */
   readonly services: 'FE' | 'BE' | 'BE and FE' | null;
   /** True if the edit divides the memory of a machine anew: its other services restart too if their share changes. */
@@ -150,7 +150,7 @@ export interface EditEffect {
  * Checks an `x-edit` of the schema.
  * @throws if the class is unknown, the services do not fit the class, or `immutable` has no note
  */
-export function readEditEffect(written: EditAnnotation): EditEffect {
+export function parseKeyChangeImpact(written: KeyChangeAnnotation): KeyChangeImpact {
   const { class: name, note = null, shares = false } = written;
   if (!isEditClass(name)) throw new Error(`x-edit: there is no class ${name}`);
   const services = written.services === undefined ? null : servicesOf(written.services);
@@ -161,9 +161,9 @@ export function readEditEffect(written: EditAnnotation): EditEffect {
   return { class: name, services, shares, note };
 }
 
-const isEditClass = (name: string): name is EditClass => Object.hasOwn(EDIT_CLAUSES, name);
+const isEditClass = (name: string): name is KeyChangeImpactKind => Object.hasOwn(EDIT_CLAUSES, name);
 
-function servicesOf(written: readonly string[]): EditEffect['services'] {
+function servicesOf(written: readonly string[]): KeyChangeImpact['services'] {
   const name = written.join(' and ');
   if (name === 'FE' || name === 'BE' || name === 'BE and FE') return name;
   throw new Error(`x-edit: services are BE, FE, or BE and FE, not ${name}`);
@@ -178,7 +178,7 @@ const RESTARTS = {
 const ROLLS = { FE: 'the FEs', BE: 'the BEs', 'BE and FE': 'all nodes, role by role' } as const;
 
 /** Returns the end of a sentence that begins with `A change later`, with its full stop. */
-export function describeEditEffect(edit: EditEffect): string {
+export function describeKeyChangeImpact(edit: KeyChangeImpact): string {
   const { services, shares, note } = edit;
   const what = services === null ? '' : ` ${(edit.class === 'rolling' ? ROLLS : RESTARTS)[services]}`;
   const others = shares ? '; services of the same machine whose memory it changes restart too' : '';

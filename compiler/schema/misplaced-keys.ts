@@ -12,7 +12,7 @@ import {
   schemaOfKey,
 } from './keys.ts';
 import { guessFeRole, previewValue } from './suggestions.ts';
-import { hasOwnKeyHint } from './validate.ts';
+import { hasSpecificUnknownKeyHint } from './validate.ts';
 
 /** Names that Ansible, StarGo and people use for the settings under `ssh`. */
 export const SSH_KEY_SYNONYMS: Readonly<Record<'user' | 'port' | 'sudo', readonly string[]>> = {
@@ -130,7 +130,7 @@ class KeyRelocator {
 
   private place(owner: MapNode, path: string, name: string, entry: MapEntry): MapNode {
     // These keys stay where they are, because the validator explains them.
-    const target = hasOwnKeyHint(path, name) ? undefined : this.targetOf(path, name, entry.value);
+    const target = hasSpecificUnknownKeyHint(path, name) ? undefined : this.targetOf(path, name, entry.value);
     if (target === undefined) return put(owner, [name], entry);
     if (target.includes(BESIDE)) return this.leaveOut(owner, path, name, entry, target.split(BESIDE)[1] ?? '');
     const inside = path === '' || target.startsWith(`${path}.`);

@@ -1,7 +1,7 @@
 import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { hideIfSecret } from '../rules/secret-detection.ts';
-import { keyOfShortEntry } from '../source/line-mistakes.ts';
+import { impliedKeyOfListEntry } from '../source/line-mistakes.ts';
 import {
   type MapEntry,
   type MapNode,
@@ -20,7 +20,7 @@ import { guessFeRole, previewValue } from './suggestions.ts';
  * `192.168.1.12: { fe: none }`, as they are meant, so that the mistake does not cause further errors.
  * @returns the corrected file, and an error for each such mapping that shows what to write
  */
-export function repairEntries(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
+export function repairMisparsedMappings(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
   const findings: SourceFinding[] = [];
   return { root: repairNode(root, schema, findings), findings };
 }
@@ -107,7 +107,7 @@ const isUnquoted = (node: YamlNode | undefined): node is ScalarNode =>
 function listOf(map: MapNode, item: SchemaNode, findings: SourceFinding[]): YamlNode | null {
   const [identity = ''] = item.required ?? [];
   const names = [...map.entries];
-  if (names.length === 0 || !names.every(([name]) => keyOfShortEntry(name) === identity)) return null;
+  if (names.length === 0 || !names.every(([name]) => impliedKeyOfListEntry(name) === identity)) return null;
   const items = names.map(([name, { key, value }]): YamlNode => {
     const entry: MapNode = { kind: 'map', at: key, entries: new Map([[name, { key, value }]]) };
     return isEmpty(value) && schemaTypes(item).includes('string')
@@ -134,7 +134,7 @@ function withRequiredKey(
   findings: SourceFinding[],
 ): MapNode {
   const [identity = ''] = required;
-  const found = [...map.entries].filter(([name]) => keyOfShortEntry(name) === identity);
+  const found = [...map.entries].filter(([name]) => impliedKeyOfListEntry(name) === identity);
   const [[name, { key, value }] = [undefined, { key: map.at, value: map }]] = found;
   if (name === undefined || found.length > 1 || map.entries.has(identity)) return map;
   const others = [...map.entries].filter(([other]) => other !== name);

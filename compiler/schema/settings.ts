@@ -18,7 +18,7 @@ export type ResolvedSchema<N, Key> = N extends { readonly $ref: string }
   ? SchemaDefinitions[Key & keyof SchemaDefinitions]
   : N;
 
-export type ExampleType<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
+export type TypeOfSchemaExamples<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
 
 /** Lines of a mapping whose keys are free, such as `fe_conf`. */
 export type ConfLines = readonly ConfLine[];
@@ -36,7 +36,7 @@ export type LocatedValues<N> = N extends { readonly additionalProperties: object
     ? { readonly [K in keyof P]: LocatedValues<ResolvedSchema<P[K], K>> }
     : N extends { readonly items: infer I }
       ? readonly LocatedValues<I>[]
-      : Located<ExampleType<N>> | undefined;
+      : Located<TypeOfSchemaExamples<N>> | undefined;
 
 /** Values of cluster.yaml without their places. A missing value has the schema's default, or null if there is none. */
 export type ValuesWithDefaults<N> = N extends { readonly additionalProperties: object }
@@ -46,18 +46,19 @@ export type ValuesWithDefaults<N> = N extends { readonly additionalProperties: o
     : N extends { readonly items: infer I }
       ? readonly ValuesWithDefaults<I>[]
       : N extends { readonly default: unknown }
-        ? ExampleType<N>
-        : ExampleType<N> | null;
+        ? TypeOfSchemaExamples<N>
+        : TypeOfSchemaExamples<N> | null;
 
-export type NodeLayers = readonly (YamlNode | undefined)[];
+export type YamlNodesByPriority = readonly (YamlNode | undefined)[];
 
-export const firstWrittenNode = (nodes: NodeLayers): YamlNode | undefined => nodes.find(node => node !== undefined);
+export const highestPriorityYamlNode = (nodes: YamlNodesByPriority): YamlNode | undefined =>
+  nodes.find(node => node !== undefined);
 
 /**
  * Reads the values that a schema describes.
  * @param nodes the mappings to read, by priority: for example a host, then `defaults`
  */
-export function readSettings<N extends SchemaNode>(schema: N, nodes: NodeLayers): LocatedValues<N> {
+export function readSettings<N extends SchemaNode>(schema: N, nodes: YamlNodesByPriority): LocatedValues<N> {
   return readNode(schema, nodes) as LocatedValues<N>;
 }
 
@@ -78,18 +79,18 @@ function memoize<T>(before: WeakMap<object, Map<SchemaNode, T>>, of: object, sch
   return found.get(schema) as T;
 }
 
-function readNode(reference: SchemaNode, nodes: NodeLayers): unknown {
+function readNode(reference: SchemaNode, nodes: YamlNodesByPriority): unknown {
   const written = nodes.filter(node => node !== undefined);
   if (written.length > 1) return readWritten(reference, written);
   return memoize(readCache, written[0] ?? NOT_WRITTEN, reference, () => readWritten(reference, written));
 }
 
-function readWritten(reference: SchemaNode, nodes: NodeLayers): unknown {
+function readWritten(reference: SchemaNode, nodes: YamlNodesByPriority): unknown {
   const { properties, required, items: item, ...schema } = resolveSchemaRef(reference);
   if (properties !== undefined) {
     // A mapping with a required key is not merged: a host's own bastion must not inherit the user of the one in
     // `defaults`.
-    const own = required === undefined ? nodes : [firstWrittenNode(nodes)];
+    const own = required === undefined ? nodes : [highestPriorityYamlNode(nodes)];
     return mapProperties(properties, (inner, key) =>
       readNode(
         inner,
@@ -97,7 +98,7 @@ function readWritten(reference: SchemaNode, nodes: NodeLayers): unknown {
       ),
     );
   }
-  const node = firstWrittenNode(nodes);
+  const node = highestPriorityYamlNode(nodes);
   if (item !== undefined) return listItems(node).map(entry => readNode(item, [entry]));
   const types = schemaTypes(schema);
   if (types.includes('object')) return confLinesOf(nodes);
@@ -121,13 +122,13 @@ function folder(node: YamlNode | undefined): Located<string> | undefined {
 }
 
 /** Merges mappings. For each key, the first mapping that has it wins. */
-export const mergeMappings = (nodes: NodeLayers): MapNode => ({
+export const mergeMappings = (nodes: YamlNodesByPriority): MapNode => ({
   kind: 'map',
   at: FILE_START,
   entries: new Map(nodes.toReversed().flatMap(node => (node?.kind === 'map' ? [...node.entries] : []))),
 });
 
-export const confLinesOf = (nodes: NodeLayers): ConfLines =>
+export const confLinesOf = (nodes: YamlNodesByPriority): ConfLines =>
   [...mergeMappings(nodes).entries].map(([name, { key, value }]) => ({ name, key, value }));
 
 /** Returns a value as StarRocks gets it; '' for a list or a mapping. A number keeps the digits that the user wrote. */

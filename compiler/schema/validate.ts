@@ -153,7 +153,8 @@ const isPortOfAllFes = (owner: string, key: string): boolean =>
   owner.endsWith('].ports') && schemaKeyAt(`defaults.ports.${key}`) !== undefined;
 
 /** Tells whether an unknown key has a message of its own, which says more than a guess at its right place. */
-export const hasOwnKeyHint = (owner: string, key: string): boolean => HINTS.has(key) || isPortOfAllFes(owner, key);
+export const hasSpecificUnknownKeyHint = (owner: string, key: string): boolean =>
+  HINTS.has(key) || isPortOfAllFes(owner, key);
 
 function portOfAllFes(key: string, at: Span): SourceFinding {
   return {

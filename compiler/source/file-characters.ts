@@ -23,7 +23,7 @@ export function checkFileCharacters(text: string): SourceFinding[] {
   const found = anywhere.length > 0 ? anywhere : untilError(text, findNonAsciiCharacters(text));
   // Describe similar characters with the name of the first one, so that their messages are equal and get merged later.
   const kinds = new Map<string, CharacterName>();
-  const variables = anywhere.length > 0 || found.length === 0 ? [] : envValueSpans(text);
+  const variables = anywhere.length > 0 || found.length === 0 ? [] : locateEnvVariableValues(text);
   return found.map(({ character, at }) => {
     const name = describeCharacter(character);
     if (name.meant !== '' && variables.some(({ start, end }) => start <= at.start && at.start < end))
@@ -72,7 +72,7 @@ function matches(text: string, wanted: RegExp, offset: number): NonAsciiCharacte
  * @param found in the order of the file
  */
 function outsideOfFiles(text: string, found: readonly NonAsciiCharacter[]): NonAsciiCharacter[] {
-  const free = embeddedFileSpans(text);
+  const free = locateInlineFileContents(text);
   let next = 0;
   return found.filter(({ at }) => {
     while ((free[next]?.end ?? Number.POSITIVE_INFINITY) <= at.start) next += 1;
@@ -81,10 +81,10 @@ function outsideOfFiles(text: string, found: readonly NonAsciiCharacter[]): NonA
 }
 
 /** Returns the position in cluster.yaml of each file that is embedded there, as under `fe_files`, in order. */
-export const embeddedFileSpans = (text: string): Span[] => valuesBelow(EMBEDDED_FILE_KEYS, text);
+export const locateInlineFileContents = (text: string): Span[] => valuesBelow(EMBEDDED_FILE_KEYS, text);
 
 /** Returns the spans of all values under `fe_env` and `be_env`, without their quotes. */
-export const envValueSpans = (text: string): Span[] =>
+export const locateEnvVariableValues = (text: string): Span[] =>
   valuesBelow(['fe_env', 'be_env'], text).map(({ start, end }) =>
     /["']/.test(text.charAt(start)) ? { start: start + 1, end: end - 1 } : { start, end },
   );

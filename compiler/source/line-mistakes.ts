@@ -147,13 +147,13 @@ function wrongColumn(line: Line, above: readonly Line[], text: string): LineMist
 }
 
 /** Returns the key that a short entry of a list leaves out: `address` for `192.168.1.11`, `path` for `/disk1`. */
-export const keyOfShortEntry = (text: string): string | undefined =>
+export const impliedKeyOfListEntry = (text: string): string | undefined =>
   /^\d+(\.\d+){3}$/.test(text) ? 'address' : /^\/\S*$/.test(text) ? 'path' : undefined;
 
 /** Finds a key below a short list entry such as `- 192.168.1.11` or `- /disk1`, which cannot have further keys. */
 function keyBelowValue(line: Line, { columns, content }: Line): LineMistake {
   const [dash = 0] = columns;
-  const key = keyOfShortEntry(content);
+  const key = impliedKeyOfListEntry(content);
   const isBelow = line.columns.length === 1 && (line.columns[0] ?? 0) > dash && isKey.test(line.content);
   if (key === undefined || columns.length === 1 || !isBelow) return undefined;
   return [

@@ -1,6 +1,11 @@
 import { parseDocument } from 'yaml';
 import { describeCharacter, ZERO_WIDTH_CHARACTERS } from './character-name.ts';
-import { embeddedFileSpans, envValueSpans, findNonAsciiCharacters, type NonAsciiCharacter } from './file-characters.ts';
+import {
+  findNonAsciiCharacters,
+  locateEnvVariableValues,
+  locateInlineFileContents,
+  type NonAsciiCharacter,
+} from './file-characters.ts';
 import { applyEdits, overlayEdits, relocateEdit, type Span, type TextEdit } from './span.ts';
 import { yamlTokens } from './tokens.ts';
 
@@ -46,10 +51,10 @@ export function normalizeSource(written: string): NormalizedSource {
  * variable. This runs last, because only the normalized text shows where these values begin.
  */
 function sparingUserTexts(written: string, { text, characters, placed }: NormalizedSource): NormalizedSource {
-  const files = embeddedFileSpans(text).map(placed);
+  const files = locateInlineFileContents(text).map(placed);
   const isInFile = ({ from }: TextEdit): boolean => files.some(({ start, end }) => start <= from && from < end);
   const isIndent = ({ from, to }: TextEdit): boolean => lineBefore(written, { start: from, end: to }).trim() === '';
-  const variables = envValueSpans(text).map(placed);
+  const variables = locateEnvVariableValues(text).map(placed);
   const changesVariable = ({ from, to, text: put }: TextEdit): boolean =>
     to > from && put !== '' && variables.some(({ start, end }) => start <= from && to <= end);
   const wanted = characters.filter(one =>

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { visibleText } from '#deploy/base/safe-text/visible.ts';
+import { escapeControlCharacters } from '#deploy/base/safe-text/visible.ts';
 import { driftIssue } from '#deploy/report/drift-issue.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { planComment } from '#deploy/report/plan-comment.ts';
@@ -163,7 +163,8 @@ describeInBrowser('what GitHub shows', () => {
       // All on one page: whatever breaks out of its own part breaks the next one.
       const page = await look(`hostile ${name}`, texts.map(make).join('\n\n'));
       const each = <T>(make: (text: string) => readonly T[]): T[] => texts.flatMap(make);
-      const shown = (of: string, text: string): string => squeezed(of.replaceAll('innocent', () => visibleText(text)));
+      const shown = (of: string, text: string): string =>
+        squeezed(of.replaceAll('innocent', () => escapeControlCharacters(text)));
       expect([page.acting, page.links, page.beyond]).toEqual([[], [], 0]);
       expect(page.order).toEqual(each(() => innocent.order));
       expect(page.alerts.map(alert => squeezed(alert.text))).toEqual(

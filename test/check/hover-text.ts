@@ -1,5 +1,5 @@
 import { type Document, isMap, isScalar, parseDocument, type Scalar, visit, type YAMLMap } from 'yaml';
-import { describeEditEffect, type EditAnnotation, readEditEffect } from '#compiler/schema/keys.ts';
+import { describeKeyChangeImpact, type KeyChangeAnnotation, parseKeyChangeImpact } from '#compiler/schema/keys.ts';
 
 const OPENING = '\n\nA change later ';
 
@@ -29,9 +29,9 @@ function descriptionOf(node: YAMLMap, schema: Document): { at: Scalar; descripti
   const edit = node.get('x-edit');
   const at = node.get('description', true);
   if (!isMap(edit) || !isScalar(at)) return null;
-  const written: EditAnnotation = edit.toJS(schema);
+  const written: KeyChangeAnnotation = edit.toJS(schema);
   return {
     at,
-    description: `${writtenDescription(String(at.value))}${OPENING}${describeEditEffect(readEditEffect(written))}`,
+    description: `${writtenDescription(String(at.value))}${OPENING}${describeKeyChangeImpact(parseKeyChangeImpact(written))}`,
   };
 }

@@ -1,6 +1,11 @@
 import { stringify } from 'yaml';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { describeEditEffect, readEditEffect, resolveSchemaRef, type SchemaNode } from '#compiler/schema/keys.ts';
+import {
+  describeKeyChangeImpact,
+  parseKeyChangeImpact,
+  resolveSchemaRef,
+  type SchemaNode,
+} from '#compiler/schema/keys.ts';
 import { writtenDescription } from './hover-text.ts';
 import { generatedPage } from './manual-pages.ts';
 import { cell, code, table } from './markdown-table.ts';
@@ -22,7 +27,7 @@ function defaultOrExample({ default: standard, 'x-default': inWords, examples = 
 
 /** The head of the column begins the sentence. */
 const later = ({ 'x-edit': written }: SchemaNode): string =>
-  written === undefined ? '' : cell(describeEditEffect(readEditEffect(written)));
+  written === undefined ? '' : cell(describeKeyChangeImpact(parseKeyChangeImpact(written)));
 
 /** All places where a key may stand, nested ones as `ssh.user`; a host's long form after `hosts`. */
 function rows(owner: SchemaNode, prefix: string): Row[] {

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { lexer } from 'marked';
 import { describe, expect, it } from 'vitest';
-import { MANUAL_INDEX, MANUAL_PAGES, withMovedPages } from '#deploy/features/install/manual.ts';
+import { MANUAL_INDEX, MANUAL_PAGES, withMovedPageRedirects } from '#deploy/features/install/manual.ts';
 import { bundledRelease } from '#deploy/features/install/program-files.ts';
 import { planUpdate } from '#deploy/features/install/repository-update.ts';
 import { headingSlugs } from './heading-slugs.ts';
@@ -44,7 +44,7 @@ describe('the README that release 0.2.0 or 0.3.0 wrote for a cluster', () => {
   const moved = ['.github/actions/deploy/cluster-yaml.md', '.github/actions/deploy/github.md'];
   const old = { ...release, action: Object.fromEntries(moved.map(path => [path, 'the old page'])) };
   const update = (readme: string) =>
-    planUpdate(old, withMovedPages(release, readme), new Map(Object.entries(old.action)), true);
+    planUpdate(old, withMovedPageRedirects(release, readme), new Map(Object.entries(old.action)), true);
 
   it.each(['prepare-machines', 'backups', 'bring-data-back', 'another-password-for-root', 'repair'])(
     'still finds #%s in the index',

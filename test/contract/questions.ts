@@ -6,11 +6,11 @@ import {
   setGlobalStatement,
 } from '#deploy/remote/starrocks/global-variables.ts';
 import { mutableBeSettingsStatement } from '#deploy/remote/starrocks/read-settings.ts';
-import { partitionsStatement, replicasStatement } from '#deploy/remote/starrocks/replicas.ts';
+import { showPartitionsStatement, showReplicaStatusStatement } from '#deploy/remote/starrocks/replicas.ts';
 import {
   changedBeSettingsStatement,
+  HAS_ADMIN_ROLE_SQL,
   lowReplicaTablesStatement,
-  SEES_EVERYTHING_SQL,
 } from '#deploy/remote/starrocks/survey-statements.ts';
 import { badReplicasStatement } from '#deploy/remote/starrocks/unhealthy-tablets.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
@@ -61,7 +61,7 @@ const beSetting = (name: string, value: string): string =>
 const SESSION: readonly Question[] = [
   { sql: 'SELECT 1', values: '1' },
   ...each("SET time_zone = '+00:00'", 'SET query_timeout = 60', 'SET forward_to_leader = true', `USE ${QUOTED}`),
-  { sql: SEES_EVERYTHING_SQL, values: "is_role_in_session('root') is_role_in_session('db_admin')" },
+  { sql: HAS_ADMIN_ROLE_SQL, values: "is_role_in_session('root') is_role_in_session('db_admin')" },
   { sql: 'KILL QUERY 999999' },
 ];
 
@@ -79,9 +79,9 @@ const TABLES: readonly Question[] = [
   { sql: "SHOW PROC '/statistic'", values: 'DbName', forms: 'DbId TabletNum ReplicaNum UnhealthyTabletNum' },
   { sql: "SHOW PROC '/dbs'", values: 'DbName', forms: 'DbId' },
   { sql: "SHOW PROC '/dbs/{database}'", values: 'TableName State Type', forms: 'TableId' },
-  { sql: partitionsStatement(ORDERS), values: 'PartitionName PartitionKey ReplicationNum' },
-  { sql: replicasStatement(ORDERS, null), values: 'Status', forms: 'TabletId BackendId' },
-  { sql: replicasStatement(ORDERS, new Set(['orders'])), values: 'Status' },
+  { sql: showPartitionsStatement(ORDERS), values: 'PartitionName PartitionKey ReplicationNum' },
+  { sql: showReplicaStatusStatement(ORDERS, null), values: 'Status', forms: 'TabletId BackendId' },
+  { sql: showReplicaStatusStatement(ORDERS, new Set(['orders'])), values: 'Status' },
   { sql: `CREATE TABLE IF NOT EXISTS ${CLIENT_DATABASE}.thin (id BIGINT) PROPERTIES ("replication_num" = "1")` },
   { sql: lowReplicaTablesStatement(10), values: 'TABLE_SCHEMA TABLE_NAME REPLICAS' },
   ...each(

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import type { OnProgress } from '#deploy/run/contract.ts';
+import type { ProgressCallback } from '#deploy/run/contract.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { query, type Row } from '../faults/ask.ts';
 import type { CommandResult } from '../lab/lab.ts';
@@ -94,7 +94,7 @@ export class Cluster<Host extends Machine = Machine> {
   /** Deploys, and causes `fault` at the moment when a step with that title begins. */
   async deployWith(title: RegExp, fault: (host: Host) => Promise<unknown>): Promise<RunReport> {
     let struck: Promise<unknown> | null = null;
-    const doing: OnProgress = event => {
+    const doing: ProgressCallback = event => {
       if (struck === null && event.host !== null && title.test(event.doing ?? '')) struck = fault(this.at(event.host));
     };
     const report = await this.project.run('deploy', {}, doing);

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { serviceStoppedBy } from '#deploy/planner/world/operation.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import type { OnProgress } from '#deploy/run/contract.ts';
+import type { ProgressCallback } from '#deploy/run/contract.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
 import { ask } from '../faults/ask.ts';
 import { observed } from '../faults/lab-sample.ts';
@@ -77,7 +77,7 @@ describeInLab('a cluster that changes', () => {
    * Deploys. Before the first node stops, `begin` must have ended: on a busy machine, that node could be back before a
    * trouble that began beside its restart.
    */
-  const deployAfter = async (begin: () => Promise<unknown>, onProgress?: OnProgress): Promise<RunReport> => {
+  const deployAfter = async (begin: () => Promise<unknown>, onProgress?: ProgressCallback): Promise<RunReport> => {
     let begun: Promise<unknown> | undefined;
     const real = ClusterMachines.prototype.run;
     const spy = vi.spyOn(ClusterMachines.prototype, 'run').mockImplementation(async function (
@@ -101,7 +101,7 @@ describeInLab('a cluster that changes', () => {
       return relieved;
     };
     const during: string[] = [];
-    const follow: OnProgress = ({ doing }) => {
+    const follow: ProgressCallback = ({ doing }) => {
       if (doing?.startsWith('restart ') && relieved === undefined) during.push(doing);
       if (doing?.startsWith('waiting ') && doing.includes(`${until.address}/starrocks-fe`)) void relieve();
     };

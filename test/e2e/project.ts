@@ -6,7 +6,7 @@ import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { runVerb, type VerbInput } from '#deploy/features/dispatch.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import type { OnProgress } from '#deploy/run/contract.ts';
+import type { ProgressCallback } from '#deploy/run/contract.ts';
 import { prepareRun, type RunInput } from '#deploy/run/prepare-run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 
@@ -62,7 +62,7 @@ export class Project {
   async run(
     mode: RunInput['mode'],
     input: Partial<VerbInput> = {},
-    onProgress: OnProgress = () => undefined,
+    onProgress: ProgressCallback = () => undefined,
     signal: AbortSignal = new AbortController().signal,
   ): Promise<RunReport> {
     return runVerb(this.#input(mode, input), { env: this.env, onProgress, signal });
@@ -77,7 +77,7 @@ export class Project {
   prepare(
     mode: RunInput['mode'],
     input: Partial<RunInput> = {},
-    onProgress: OnProgress = () => undefined,
+    onProgress: ProgressCallback = () => undefined,
     signal: AbortSignal = new AbortController().signal,
   ): Promise<RunOptions> {
     return prepareRun(this.#input(mode, input), this.env, onProgress, signal);

@@ -4,7 +4,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { findRemovedLocations } from '#deploy/remote/repository/earlier-settings.ts';
+import { findRemovedLocationLabels } from '#deploy/remote/repository/earlier-settings.ts';
 import { findLeavingHosts } from '#deploy/remote/repository/leaving-hosts.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
@@ -84,7 +84,7 @@ async function lookAtAll(options: RunOptions, again = 3): Promise<World> {
   try {
     const seen = await machines.connect();
     if (again > 0 && Object.values(seen.hosts).some(answer => !answer.known)) return lookAtAll(options, again - 1);
-    const old_locations = await findRemovedLocations(options.generated, options.desired.cluster, seen);
+    const old_locations = await findRemovedLocationLabels(options.generated, options.desired.cluster, seen);
     const leaving = await findLeavingHosts(options.generated, options.desired.cluster, seen);
     return await machines.follow({ ...seen, old_locations }, leaving);
   } finally {

@@ -13,8 +13,8 @@ import {
   type LostFolder,
   nodeKey,
   type ObservedMachine,
-  UPGRADE_SWITCHES,
-  type UpgradeSwitches,
+  UPGRADE_SETTING_NAMES,
+  type UpgradeSettings,
   unknown,
   type World,
 } from '#deploy/planner/world/world.ts';
@@ -340,7 +340,7 @@ function unreachable({ world, away }: GroundTruth, at: number): GroundTruth {
   };
 }
 
-const OFF: UpgradeSwitches = {
+const OFF: UpgradeSettings = {
   tablet_sched_max_scheduling_tablets: '0',
   tablet_sched_max_balancing_tablets: '0',
   tablet_sched_disable_balance: 'true',
@@ -352,7 +352,7 @@ const OFF: UpgradeSwitches = {
 function withSwitchesOff(world: World): World {
   const before = Object.values(world.switches)[0];
   const noted = machinesOf(world).some(([, machine]) => machine.fe.state.switches != null);
-  if (before === undefined || noted || UPGRADE_SWITCHES.every(name => before[name] === OFF[name])) return world;
+  if (before === undefined || noted || UPGRADE_SETTING_NAMES.every(name => before[name] === OFF[name])) return world;
   const off = Object.fromEntries(Object.keys(world.switches).map(address => [address, OFF]));
   return Object.keys(world.switches).reduce(
     (at, host) =>

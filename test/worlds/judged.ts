@@ -3,9 +3,9 @@ import type { Problem } from '#deploy/base/error.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
-import { unexpectedRowChanges } from '#deploy/planner/verify/unexpected-changes.ts';
+import { unexpectedMemberChanges } from '#deploy/planner/verify/unexpected-changes.ts';
 import { blacklistedIds } from '#deploy/planner/world/blacklists.ts';
-import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import { nodeKey, type World } from '#deploy/planner/world/world.ts';
@@ -107,7 +107,7 @@ function unseen({ desired }: Triple, waves: Waves, end: World): string | null {
 /** Checks that the rows and containers of nodes without a step are unchanged. */
 function contract({ desired, truth }: Triple, waves: Waves, last: World): string | null {
   // Ignore what machines and cluster do by themselves.
-  const [world, end] = [afterHeartbeats(desired, truth.world), afterHeartbeats(desired, last)];
+  const [world, end] = [worldAfterHeartbeats(desired, truth.world), worldAfterHeartbeats(desired, last)];
   const steps = waves.flatMap(wave => wave.steps);
   const named = new Set(
     steps.flatMap(({ host, service }) => (host === null || service === null ? [] : [nodeKey(host, service)])),
@@ -123,7 +123,7 @@ function contract({ desired, truth }: Triple, waves: Waves, last: World): string
     }
   }
   if (!end.cluster.known) return null;
-  const [first] = unexpectedRowChanges([...desired.hosts, ...world.leaving], world, end.cluster.value, named);
+  const [first] = unexpectedMemberChanges([...desired.hosts, ...world.leaving], world, end.cluster.value, named);
   return first === undefined ? null : `${first.node} was not named: expected ${first.expected}, found ${first.found}`;
 }
 

@@ -2,7 +2,7 @@ import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/
 import type { GroundTruth } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
-import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { afterOperation, type Operation } from '#deploy/planner/world/operation.ts';
 import { type BackendRow, isBackendAt, known, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { undone } from './undone.ts';
@@ -31,7 +31,7 @@ export function safePath(
   places: number,
 ): readonly string[] | null {
   if (leavesUnseen(truth.world)) return null;
-  const start = afterHeartbeats(desired, keepingTablets(desired, pessimistic(truth.world)));
+  const start = worldAfterHeartbeats(desired, keepingTablets(desired, pessimistic(truth.world)));
   // The model loses the content of the rows at a new election.
   if (truth.world.cluster.known && !start.cluster.known) return null;
   const open: Place[] = [{ world: start, left: undone(desired, was, start).length, path: [] }];
@@ -45,7 +45,7 @@ export function safePath(
       if (invariantViolations(desired, { ...truth, world: here.world }, [asStep(move)]).length > 0) continue;
       let world = here.world;
       for (const operation of move.operations) world = afterOperation(operation, desired, world);
-      world = afterHeartbeats(desired, world);
+      world = worldAfterHeartbeats(desired, world);
       const key = stateKey(desired, { ...truth, world });
       if (seen.has(key)) continue;
       seen.add(key);

@@ -4,7 +4,7 @@ import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import type { GroundTruth } from '#deploy/planner/prove/fault.ts';
 import { removedServicesByHost } from '#deploy/planner/review/assumed-world.ts';
-import { afterHeartbeats, afterWait } from '#deploy/planner/world/cluster-model.ts';
+import { worldAfterHeartbeats, worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
 import { buildView, FULL_DEPLOY, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
 import { afterOperation, operationOutcomes, rememberOperation } from '#deploy/planner/world/operation.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
@@ -106,7 +106,7 @@ function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe[
     const decision = decideNext(buildView({ desired, world, request: FULL_DEPLOY, memory }));
     if (decision.kind === 'blocked' || decision.kind === 'done') return world;
     if (decision.kind === 'wait') {
-      const settled = afterWait(desired, world);
+      const settled = worldAfterWait(desired, world);
       if (JSON.stringify(settled) === JSON.stringify(world)) return world;
       world = settled;
       continue;
@@ -115,13 +115,13 @@ function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe[
       if (left === 0) {
         const { done, cutOff } = operationOutcomes(operation, desired, world);
         // The next run comes later, and by then a stopped node answers nobody.
-        return afterHeartbeats(desired, [done, ...cutOff][killed.torn % (cutOff.length + 1)] ?? done);
+        return worldAfterHeartbeats(desired, [done, ...cutOff][killed.torn % (cutOff.length + 1)] ?? done);
       }
       left -= 1;
       rememberOperation(memory, operation, world);
       world = afterOperation(operation, desired, world);
     }
-    world = afterHeartbeats(desired, world);
+    world = worldAfterHeartbeats(desired, world);
   }
   return world;
 }

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { askForNewCluster, commonDisks, suggestDataFolder } from '#deploy/cli/new-cluster.ts';
-import { parseNewMachine, suggestedLoginUser } from '#deploy/remote/machine/new-machine.ts';
+import { parseNewMachineFacts, suggestedLoginUser } from '#deploy/remote/machine/new-machine.ts';
 
 const GB = 1e6;
 const answer = (disks: Readonly<Record<string, number>>, more = 'uid 0') =>
-  parseNewMachine(
+  parseNewMachineFacts(
     `${more}\ndisks ${Object.entries(disks)
       .map(([mount, gb]) => `/dev/sda ${gb * GB} ${mount};`)
       .join('')}`,
@@ -38,7 +38,7 @@ it('reads the rights of the user, and who may log in instead', () => {
   expect(answer({}, 'uid 1000\nsudo')).toMatchObject({ isRoot: false, sudo: true });
   expect(answer({}, 'uid 1000')).toMatchObject({ isRoot: false, sudo: false });
   const refusal = 'Please login as the user "ubuntu" rather than the user "root".';
-  expect([parseNewMachine(refusal), suggestedLoginUser(refusal)]).toEqual([null, 'ubuntu']);
+  expect([parseNewMachineFacts(refusal), suggestedLoginUser(refusal)]).toEqual([null, 'ubuntu']);
 });
 
 it('takes every answer from options where nobody can be asked, and the name from the folder', async () => {

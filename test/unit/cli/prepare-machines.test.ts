@@ -3,14 +3,14 @@ import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { MachineChange } from '#deploy/planner/conditions/condition.ts';
 import type { ObservedMachine } from '#deploy/planner/world/world.ts';
-import type { Examination, ExaminedMachine } from '#deploy/run/examine.ts';
+import type { ExaminedMachine, MachineCheckResults } from '#deploy/run/examine.ts';
 import { examined, wellMachine } from '../planner/conditions/examined.ts';
 import { atTerminal } from './terminal.ts';
 
 const RUN = { run: 'run 7', actor: 'you', commit: '', since: '' };
 
 /** One machine with these facts. */
-function machine(facts: Readonly<Record<string, string>>, more: Partial<ObservedMachine> = {}): Examination {
+function machine(facts: Readonly<Record<string, string>>, more: Partial<ObservedMachine> = {}): MachineCheckResults {
   const one = examined(facts, { ...wellMachine(), ...more });
   return { machines: [{ ...one, found: evaluateAllConditions(one) }], unreached: new Map() };
 }

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { withPasswordPrompt } from '#deploy/cli/cluster-access.ts';
-import { checkCheckout } from '#deploy/cli/commands/doctor.ts';
+import { checkLocalSetup } from '#deploy/cli/commands/doctor.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
@@ -29,7 +29,7 @@ it('a person logs in without the line break at the end of the password, as a dep
 it('doctor takes a line break for no password, as a deploy does', async () => {
   vi.stubEnv('STARROCKS_PASSWORD', '\n');
   const files = { cluster: `${project.folder}/cluster.yaml`, knownHosts: `${project.folder}/known_hosts` };
-  const found = await checkCheckout({ ...files, generated, identity: project.keepKey() });
+  const found = await checkLocalSetup({ ...files, generated, identity: project.keepKey() });
   expect(found).toContainEqual(expect.objectContaining({ level: 'fail', seen: 'STARROCKS_PASSWORD is not set' }));
 });
 

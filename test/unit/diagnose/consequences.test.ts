@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { causeInLog, diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
+import { diagnoseCluster, diagnoseFromLog } from '#deploy/diagnose/diagnose.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { unknown, type World } from '#deploy/planner/world/world.ts';
 import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
@@ -48,7 +48,7 @@ describe('an FE that ends because of its conf', () => {
     const v = readOnlyView(desired, world);
     const [fe] = v.frontends;
     if (fe === undefined) throw new Error('it has an FE');
-    expect(causeInLog(v, fe, LOG)).toBeNull();
+    expect(diagnoseFromLog(v, fe, LOG)).toBeNull();
   });
 
   it('explains why the other FEs wait', () => {

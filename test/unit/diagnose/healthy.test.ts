@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
-import { evidenceOf } from '#deploy/diagnose/evidence.ts';
+import { collectNodeEvidence } from '#deploy/diagnose/evidence.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { BEGINNING, STOPPED } from './failed-starts.ts';
 import { HEALTHY_LIFE, HEALTHY_STARTS, healthyStart, RELEASES } from './healthy-starts.ts';
@@ -11,7 +11,7 @@ function spoken(key: string, sickness: Sickness): string[] {
   const v = readOnlyView(desired, worldWith(key, sickness));
   const node = [...v.frontends, ...v.backends].find(one => one.key === key);
   if (node === undefined) throw new Error(`there is no ${key}`);
-  const evidence = evidenceOf(v, node, answersWith(key, sickness));
+  const evidence = collectNodeEvidence(v, node, answersWith(key, sickness));
   return KNOWN_CAUSES.filter(cause => cause.recognise(evidence) !== null).map(cause => cause.code);
 }
 

@@ -5,7 +5,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
-import { type ProbeAnswer, type ProbeQuestion, parseProbe, probeCommand } from '#deploy/remote/machine/probe.ts';
+import { type ProbeAnswer, type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/probe.ts';
 import { processTable } from '../../process-table.ts';
 import { describeOnMachines, Machine, type Shell } from '../remote/machine/machine.ts';
 
@@ -35,7 +35,7 @@ function program(m: Machine, name: string, text: string): void {
 
 async function ask(m: Machine, questions: readonly ProbeQuestion[], before = ''): Promise<ProbeAnswer> {
   const { stdout } = await m.exec(before + probeCommand(questions));
-  return parseProbe(questions, stdout);
+  return parseProbeAnswer(questions, stdout);
 }
 
 async function openPort(): Promise<number> {
@@ -332,7 +332,7 @@ describe('the answer of a probe', () => {
     const questions: ProbeQuestion[] = [{ kind: 'tcp', address: local, port: 1 }];
     const { stdout } = await m.exec(probeCommand(questions));
     for (const length of [0, 20, stdout.lastIndexOf('\nend ')]) {
-      expect(() => parseProbe(questions, stdout.slice(0, length))).toThrow(DeployError);
+      expect(() => parseProbeAnswer(questions, stdout.slice(0, length))).toThrow(DeployError);
     }
   });
 });

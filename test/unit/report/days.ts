@@ -3,7 +3,7 @@ import { DeployError } from '#deploy/base/error.ts';
 import { VERBS, type Verb } from '#deploy/base/verbs.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { assumedWorld } from '#deploy/planner/review/assumed-world.ts';
+import { simulateDeployedBase } from '#deploy/planner/review/assumed-world.ts';
 import { confChangesByFile } from '#deploy/planner/review/file-changes.ts';
 import { demotePendingDeviations } from '#deploy/planner/verify/deviation.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
@@ -12,7 +12,7 @@ import type { RunReport } from '#deploy/report/run-report.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { planUndeployedChanges } from '#deploy/run/planning.ts';
 import { withDiagnosedCauses } from '#deploy/run/probe-machines.ts';
-import { unreachedProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
+import { unreachedMachineProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
 import { stopped, withMachine } from '../planner/plan/worlds.ts';
 import { side } from '../planner/review/sides.ts';
 
@@ -94,7 +94,7 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
   );
   const { kind, intent } = VERBS[mode];
   const request = { hosts: null, service: null, intent };
-  const away = unreachedProblems(unreached, null);
+  const away = unreachedMachineProblems(unreached, null);
   const observes = kind === 'observe';
   const plan = makePlan(head, world, request);
   const waiting = observes ? (planUndeployedChanges(head, world, request, away).waiting ?? []) : plan.waiting;
@@ -149,11 +149,11 @@ export function days(machines: number): Readonly<Record<string, RunReport>> {
   const from = side(yaml(machines));
   const to = (text: string) => side(text, from).json;
   const same = to(yaml(machines));
-  const running = assumedWorld(from.json, same);
+  const running = simulateDeployedBase(from.json, same);
   const before = side(yaml(machines, { more: CONF }));
   const after = side(yaml(machines, { more: CONF.replace('4096', '4097') }), before);
   const conf = {
-    ...assumedWorld(before.json, after.json),
+    ...simulateDeployedBase(before.json, after.json),
     changed_settings: confChangesByFile(before.files, after.files),
   };
   const next = to(yaml(machines, { version: '4.2.0' }));
@@ -165,10 +165,10 @@ export function days(machines: number): Readonly<Record<string, RunReport>> {
     docker: unknown('Cannot connect to the Docker daemon at unix:///var/run/docker.sock'),
   }));
   return {
-    'first deploy': reportOf('deploy', from.json, assumedWorld(null, from.json)),
+    'first deploy': reportOf('deploy', from.json, simulateDeployedBase(null, from.json)),
     'one key changed': reportOf('deploy', after.json, conf),
-    'an upgrade': reportOf('deploy', next, assumedWorld(from.json, next)),
-    'a machine out': reportOf('deploy', fewer.json, assumedWorld(more.json, fewer.json)),
+    'an upgrade': reportOf('deploy', next, simulateDeployedBase(from.json, next)),
+    'a machine out': reportOf('deploy', fewer.json, simulateDeployedBase(more.json, fewer.json)),
     'a dead machine': reportOf('status', same, withoutNodes(running, VICTIM, unknown('EHOSTUNREACH')), [VICTIM]),
     'Docker stopped on one machine': reportOf(
       'status',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { rowChangesTable, unchangedRowsText } from '#deploy/report/row-changes.ts';
+import { memberChangesTable, unchangedMembersText } from '#deploy/report/row-changes.ts';
 
 const change = { row: 'BE 10.0.0.1:9050', before: null, after: 'backend' };
 
@@ -10,7 +10,7 @@ it.each([
   // A first bootstrap.
   [2, 0, 'There are no other rows.'],
 ])('of %i changed rows and %i others', (changed, unchanged, text) => {
-  expect(unchangedRowsText({ changes: Array.from({ length: changed }, () => change), unchanged })).toBe(text);
+  expect(unchangedMembersText({ changes: Array.from({ length: changed }, () => change), unchanged })).toBe(text);
 });
 
 it.each([
@@ -18,5 +18,5 @@ it.each([
   ['[fd00::11]', '[fd00::12]', 'fd00::11–12'],
 ])('rows of %s and %s that change alike share a line', (one, other, range) => {
   const changes = [one, other].map(host => ({ ...change, row: `BE ${host}:9050` }));
-  expect(rowChangesTable({ changes, unchanged: 0 }).body).toEqual([`| BE ${range}, port 9050 | — | backend |`]);
+  expect(memberChangesTable({ changes, unchanged: 0 }).body).toEqual([`| BE ${range}, port 9050 | — | backend |`]);
 });

@@ -3,10 +3,10 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { approvalOf } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
 import { type Container, known, unknown, type World } from '#deploy/planner/world/world.ts';
-import type { Fleet, OnProgress } from '#deploy/run/contract.ts';
+import type { Fleet, ProgressCallback } from '#deploy/run/contract.ts';
 import { converge } from '#deploy/run/converge.ts';
 import {
   becomes,
@@ -43,7 +43,7 @@ class ModelFleet implements Fleet {
   }
 
   observe = async (): Promise<World> => {
-    this.world = this.#withStarts(afterHeartbeats(this.#desired, this.world));
+    this.world = this.#withStarts(worldAfterHeartbeats(this.#desired, this.world));
     return this.world;
   };
 
@@ -214,7 +214,7 @@ describe('converge', () => {
     const told: [string | null, string | null][] = [];
     const policy = {
       approved: null,
-      onProgress: ({ host, doing }: Parameters<OnProgress>[0]) => told.push([host, doing]),
+      onProgress: ({ host, doing }: Parameters<ProgressCallback>[0]) => told.push([host, doing]),
       signal: never,
     };
     const { problems } = await converge(desired, fleet, drained, everything, policy);

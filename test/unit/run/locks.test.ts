@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type LockOwner, unknown, type World } from '#deploy/planner/world/world.ts';
-import type { OnProgress } from '#deploy/run/contract.ts';
+import type { ProgressCallback } from '#deploy/run/contract.ts';
 import { type LockableMachines, lockHosts } from '#deploy/run/locks.ts';
 import { cluster, deployed, emptyMachine, emptyWorld, withMachine } from '../planner/plan/worlds.ts';
 import { problemOf } from '../problem-of.ts';
@@ -147,7 +147,7 @@ describe('a machine that another run holds', () => {
     const locks = new Locks();
     locks.held.set('10.0.0.2', 'other');
     const told: string[] = [];
-    const freed: OnProgress = ({ host, doing }) => {
+    const freed: ProgressCallback = ({ host, doing }) => {
       told.push(`${host}: ${doing}`);
       locks.held.delete('10.0.0.2');
     };

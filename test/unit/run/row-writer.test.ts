@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { errorHeadline } from '#deploy/remote/starrocks/sql-failure.ts';
 import type { WriteKind } from '#deploy/remote/starrocks/write-check-tables.ts';
-import { dropLeftoverTestRows, RowWriter } from '#deploy/run/row-writer.ts';
+import { dropLeftoverTestRows, TestRowWriter } from '#deploy/run/row-writer.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';
 import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../remote/starrocks/fake-loads.ts';
 
@@ -72,14 +72,14 @@ const access = {
 };
 
 /** Lets the writer send so many INSERTs. The first one comes a second before the first load. */
-async function writes(inserts: number, backends = 3): Promise<RowWriter> {
+async function writes(inserts: number, backends = 3): Promise<TestRowWriter> {
   const measure = async (kind: string, send: () => Promise<unknown>) => {
     const end = await send().then(() => null, errorHeadline);
     ends[kind as WriteKind].push(end);
     return end;
   };
   const probes = { isAway: () => false, measure };
-  const writer = new RowWriter({ ...access, http_port: 8030, replicas: 3, backends, probes });
+  const writer = new TestRowWriter({ ...access, http_port: 8030, replicas: 3, backends, probes });
   await writer.begin();
   for (let sent = 2; sent <= inserts; sent += 1) {
     vi.advanceTimersByTime(1000);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { unknown } from '#deploy/planner/world/world.ts';
-import { unreachedProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
+import { unreachedMachineProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
 import { cluster, emptyWorld, everything } from '../planner/plan/worlds.ts';
 
 const failure = (code: 'E_HOST_KEY_UNKNOWN' | 'E_UNREACHABLE', host: string): [string, DeployError] => [
@@ -17,7 +17,7 @@ describe('machines that were not reached', () => {
       failure('E_UNREACHABLE', '10.0.0.2'),
       failure('E_HOST_KEY_UNKNOWN', '10.0.0.3'),
     ]);
-    const problems = unreachedProblems(unreached, null);
+    const problems = unreachedMachineProblems(unreached, null);
     expect(problems.map(one => [one.code, one.host])).toEqual([
       ['E_HOST_KEY_UNKNOWN', null],
       ['E_UNREACHABLE', '10.0.0.2'],
@@ -28,7 +28,7 @@ describe('machines that were not reached', () => {
 
   it('are told when the run is about them', () => {
     const unreached = new Map([failure('E_UNREACHABLE', '10.0.0.1'), failure('E_UNREACHABLE', '10.0.0.2')]);
-    expect(unreachedProblems(unreached, new Set(['10.0.0.2'])).map(one => one.host)).toEqual(['10.0.0.2']);
+    expect(unreachedMachineProblems(unreached, new Set(['10.0.0.2'])).map(one => one.host)).toEqual(['10.0.0.2']);
   });
 
   it('are no reason for a word about data', () => {
@@ -37,7 +37,7 @@ describe('machines that were not reached', () => {
     const { problems } = makePlan(desired, { ...emptyWorld(desired), hosts }, everything);
     expect(problems).toHaveLength(1);
     expect(JSON.stringify(problems)).not.toMatch(/data away|recovery/);
-    const unreached = unreachedProblems(new Map([failure('E_UNREACHABLE', '10.0.0.1')]), null);
+    const unreached = unreachedMachineProblems(new Map([failure('E_UNREACHABLE', '10.0.0.1')]), null);
     expect(withoutFollowUpProblems(problems, unreached)).toEqual([]);
     expect(withoutFollowUpProblems(problems, [])).toEqual(problems);
   });

@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
-import { LINES_ADDED_AFTER_020 } from '#compiler/emit/digests-of-0.2.0.ts';
+import { CONF_LINES_ADDED_AFTER_V020 } from '#compiler/emit/digests-of-0.2.0.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
-import { identityEnvKeys } from '#compiler/emit/env-files.ts';
+import { clusterJoinEnvKeys } from '#compiler/emit/env-files.ts';
 import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
@@ -168,9 +168,9 @@ describe('the digest of a service, for each file that its container reads', () =
       line === '' ||
       isComment(line) ||
       line === USER_LINES_HEADING ||
-      identityEnvKeys(path).has(line.split('=')[0] ?? '')
+      clusterJoinEnvKeys(path).has(line.split('=')[0] ?? '')
         ? []
-        : [lines.with(at, `${line}1`), ...(LINES_ADDED_AFTER_020.has(line) ? [] : [lines.toSpliced(at, 1)])],
+        : [lines.with(at, `${line}1`), ...(CONF_LINES_ADDED_AFTER_V020.has(line) ? [] : [lines.toSpliced(at, 1)])],
     );
     const digests = [lines, ...changes].map(changed => digestWith(path, changed.join('\n')));
     expect(new Set(digests).size).toBe(digests.length);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { readTopology } from '#compiler/import/import-topology.ts';
 import { AnsibleInventory } from '#compiler/import/inventory.ts';
-import { ImportLedger } from '#compiler/import/ledger.ts';
+import { ImportedKeyTracker } from '#compiler/import/ledger.ts';
 import { ImportError } from '#compiler/import/server.ts';
 
 /** Its `record.sh` writes the answers of `ansible-inventory --list`. */
@@ -40,7 +40,7 @@ function ofAnsible(groups: Listed, hostvars: Readonly<Record<string, object>>) {
 }
 
 function ofImport(name: string) {
-  const inventory = readTopology(textOf(name), new ImportLedger(), 'cluster.yaml');
+  const inventory = readTopology(textOf(name), new ImportedKeyTracker(), 'cluster.yaml');
   if (!(inventory instanceof AnsibleInventory)) throw new Error(`${name} was taken for a topology of StarGo.`);
   return Object.fromEntries(
     [...inventory.machines].map(([address, machine]) => {

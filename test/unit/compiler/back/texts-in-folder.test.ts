@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { digestMatchesTexts } from '#compiler/emit/kept-digests.ts';
+import { isContainerDigestCurrent } from '#compiler/emit/kept-digests.ts';
 import { RenderCache } from '#compiler/emit/render-cache.ts';
-import { serviceTextsInFolder } from '#compiler/emit/service-digest.ts';
+import { digestInputsFromHostFolder } from '#compiler/emit/service-digest.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import { side } from '../../planner/review/sides.ts';
 
@@ -23,7 +23,12 @@ it('finds in the folder of a machine what the compiler has counted for the diges
   const all = json.hosts.flatMap(host =>
     nodeServicesOf(host).map(({ name, digest }) => {
       const texts = new Map(host.files.map(({ path }) => [path, files.get(`hosts/${host.address}/${path}`) ?? '']));
-      return digestMatchesTexts(digest, serviceTextsInFolder(host, name, texts, new RenderCache()), json.version, []);
+      return isContainerDigestCurrent(
+        digest,
+        digestInputsFromHostFolder(host, name, texts, new RenderCache()),
+        json.version,
+        [],
+      );
     }),
   );
   expect(all).toEqual([true, true, true, true, true, true]);

@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import {
-  describeEditEffect,
-  type EditClass,
-  readEditEffect,
+  describeKeyChangeImpact,
+  type KeyChangeImpactKind,
+  parseKeyChangeImpact,
   resolveSchemaRef,
   type SchemaKey,
   type SchemaNode,
   schemaKeys,
 } from '#compiler/schema/keys.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
-import { assumedWorld } from '#deploy/planner/review/assumed-world.ts';
+import { simulateDeployedBase } from '#deploy/planner/review/assumed-world.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import { known, type World } from '#deploy/planner/world/world.ts';
 import { changeOf, type Edited, edit, editsOf, holdsOnly, named, PLAIN, TRIED } from './edits.ts';
 
 /** What the review of a pull request takes for the world that a deploy meets, once that has staged its files. */
 function worldOf({ before, after }: Edited): World {
-  const world = assumedWorld(before, after);
+  const world = simulateDeployedBase(before, after);
   const staged = new Map(after.hosts.map(({ address, digest }) => [address, [digest]]));
   const hosts = Object.entries(world.hosts).map(([address, answer]) => [
     address,
@@ -30,7 +30,7 @@ const keys = schemaKeys();
 const classed = keys.flatMap(key => (key.edit === null ? [] : [{ ...key, edit: key.edit }]));
 const byPath = (wanted: (key: (typeof classed)[number]) => boolean) =>
   classed.filter(wanted).map(key => [key.path, key] as const);
-const ofClass = (name: EditClass) => byPath(({ edit }) => edit.class === name);
+const ofClass = (name: KeyChangeImpactKind) => byPath(({ edit }) => edit.class === name);
 
 /** The nodes of the schema that stand for keys, at any depth. */
 function keyNodes(owner: SchemaNode): SchemaNode[] {
@@ -162,20 +162,20 @@ describe('the planner, and with it the review of a pull request,', () => {
 
 describe('x-edit', () => {
   it('becomes the end of a sentence', () => {
-    expect(describeEditEffect(readEditEffect({ class: 'none' }))).toBe('changes nothing on the machines.');
-    expect(describeEditEffect(readEditEffect({ class: 'restart', services: ['BE', 'FE'] }))).toBe(
+    expect(describeKeyChangeImpact(parseKeyChangeImpact({ class: 'none' }))).toBe('changes nothing on the machines.');
+    expect(describeKeyChangeImpact(parseKeyChangeImpact({ class: 'restart', services: ['BE', 'FE'] }))).toBe(
       'restarts BEs as replicas allow, then FEs one by one.',
     );
-    expect(describeEditEffect(readEditEffect({ class: 'membership', shares: true, note: 'One by one.' }))).toBe(
-      'lets nodes join or leave; services of the same machine whose memory it changes restart too. One by one.',
-    );
+    expect(
+      describeKeyChangeImpact(parseKeyChangeImpact({ class: 'membership', shares: true, note: 'One by one.' })),
+    ).toBe('lets nodes join or leave; services of the same machine whose memory it changes restart too. One by one.');
   });
 
   it('is refused where it says too little or what is not', () => {
-    expect(() => readEditEffect({ class: 'reboot' })).toThrow('there is no class reboot');
-    expect(() => readEditEffect({ class: 'restart' })).toThrow('restart lacks services');
-    expect(() => readEditEffect({ class: 'live', services: ['FE'] })).toThrow('live has services');
-    expect(() => readEditEffect({ class: 'rolling', services: ['CN'] })).toThrow('not CN');
-    expect(() => readEditEffect({ class: 'immutable' })).toThrow('does not say what to do instead');
+    expect(() => parseKeyChangeImpact({ class: 'reboot' })).toThrow('there is no class reboot');
+    expect(() => parseKeyChangeImpact({ class: 'restart' })).toThrow('restart lacks services');
+    expect(() => parseKeyChangeImpact({ class: 'live', services: ['FE'] })).toThrow('live has services');
+    expect(() => parseKeyChangeImpact({ class: 'rolling', services: ['CN'] })).toThrow('not CN');
+    expect(() => parseKeyChangeImpact({ class: 'immutable' })).toThrow('does not say what to do instead');
   });
 });

@@ -1,7 +1,7 @@
 /** Edits of every key of cluster.yaml, and what the compiler makes of them. `npm run docs` tries them too. */
 import { compile } from '#compiler/compile.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { type EditClass, type EditEffect, type SchemaKey, schemaKeys } from '#compiler/schema/keys.ts';
+import { type KeyChangeImpact, type KeyChangeImpactKind, type SchemaKey, schemaKeys } from '#compiler/schema/keys.ts';
 import { isProxy } from '#deploy/planner/world/placement.ts';
 import { nodeKey } from '#deploy/planner/world/world.ts';
 
@@ -204,9 +204,9 @@ const toolsOf = ({ hosts }: ClusterJson, proxies: boolean): string =>
   );
 
 interface Change {
-  readonly class: Exclude<EditClass, 'immutable'>;
+  readonly class: Exclude<KeyChangeImpactKind, 'immutable'>;
   /** Of nodes that are there before and after. */
-  readonly services: EditEffect['services'];
+  readonly services: KeyChangeImpact['services'];
   /** Machines of which any file differs, or any node. */
   readonly hosts: readonly string[];
 }
@@ -236,7 +236,7 @@ export function changeOf({ before, after }: Edited): Change {
   return change(bySql(before) === bySql(after) ? 'none' : 'live');
 }
 
-export function named(kinds: readonly ('fe' | 'be')[]): EditEffect['services'] {
+export function named(kinds: readonly ('fe' | 'be')[]): KeyChangeImpact['services'] {
   const [fe, be] = [kinds.includes('fe'), kinds.includes('be')];
   if (fe && be) return 'BE and FE';
   return fe ? 'FE' : be ? 'BE' : null;

@@ -14,7 +14,7 @@ import {
   UNUSABLE_RELEASES,
   UPGRADE_PREREQUISITES,
 } from '#compiler/releases/release-table.ts';
-import { downgradeWarning, patchAdvice, requiredDetour } from '#compiler/releases/upgrade-path.ts';
+import { directVersionChangeObstacle, downgradeWarning, patchAdvice } from '#compiler/releases/upgrade-path.ts';
 
 describe('the table of releases', () => {
   const names = RELEASE_SERIES.map(series => series.name);
@@ -72,8 +72,8 @@ describe('a way between two releases', () => {
     ['4.1.8', '4.2.0'],
     ['4.2.0', '4.3.0'],
   ])('leads from %s up to %s', (from, to) => {
-    expect(requiredDetour('fe', from, to)).toBeNull();
-    expect(requiredDetour('be', from, to)).toBeNull();
+    expect(directVersionChangeObstacle('fe', from, to)).toBeNull();
+    expect(directVersionChangeObstacle('be', from, to)).toBeNull();
   });
 
   it.each([
@@ -83,7 +83,7 @@ describe('a way between two releases', () => {
     ['4.1.8', '4.0.16'],
     ['4.2.0', '4.1.9'],
   ])('leads from %s back to %s', (from, to) => {
-    expect(requiredDetour('fe', from, to)).toBeNull();
+    expect(directVersionChangeObstacle('fe', from, to)).toBeNull();
   });
 
   it.each([
@@ -98,12 +98,12 @@ describe('a way between two releases', () => {
     ['4.1.8', '4.0.5', 'read by 4.0.6 and later'],
     ['4.2.0', '4.1.8', 'read by 4.1.9 and later'],
   ])('does not lead an FE from %s to %s', (from, to, why) => {
-    expect(requiredDetour('fe', from, to)?.why).toContain(why);
+    expect(directVersionChangeObstacle('fe', from, to)?.why).toContain(why);
   });
 
   it('leads a BE back below the floors, which are about metadata', () => {
-    expect(requiredDetour('be', '4.2.0', '4.1.8')).toBeNull();
-    expect(requiredDetour('be', '4.2.0', '4.0.16')).not.toBeNull();
+    expect(directVersionChangeObstacle('be', '4.2.0', '4.1.8')).toBeNull();
+    expect(directVersionChangeObstacle('be', '4.2.0', '4.0.16')).not.toBeNull();
   });
 });
 

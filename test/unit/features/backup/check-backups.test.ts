@@ -3,7 +3,7 @@ import { BackupConnections } from '#deploy/features/backup/backup-connections.ts
 import { backupMetricRules } from '#deploy/features/backup/backup-metrics.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import { backupListText } from '#deploy/features/backup/list-backups.ts';
-import { runBackupProof } from '#deploy/features/backup/prove-backup.ts';
+import { runTestRestore } from '#deploy/features/backup/prove-backup.ts';
 import type { Backup } from '#deploy/features/backup/starrocks/manifest.ts';
 import { checkSnapshotFiles } from '#deploy/features/backup/starrocks/snapshot-files.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
@@ -188,7 +188,7 @@ describe('a backup that does not count', () => {
     const backup = await backUp();
     s3.lose(inSales(backup, '__meta'));
     for (const _time of ['first', 'again']) {
-      const report = await runBackupProof(options(), { pace: quick, connected: new BackupConnections(options(), gap) });
+      const report = await runTestRestore(options(), { pace: quick, connected: new BackupConnections(options(), gap) });
       expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
     }
     expect(backupListText(await manifests())).toMatch(/3 tables\n {2}DAMAGED: in sales, __meta is missing$/);

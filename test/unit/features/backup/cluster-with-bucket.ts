@@ -4,12 +4,12 @@ import { BackupConnections } from '#deploy/features/backup/backup-connections.ts
 import { type RestoreRequest, runRestore } from '#deploy/features/backup/restore.ts';
 import { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
 import type { Backup } from '#deploy/features/backup/starrocks/manifest.ts';
-import { Connections } from '#deploy/remote/machine/connections.ts';
+import { MachineConnections } from '#deploy/remote/machine/connections.ts';
 import type { MachineSession } from '#deploy/remote/machine/session.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/remote/starrocks/live-cluster.ts';
 import { volumeSettings } from '#deploy/remote/starrocks/storage-volume.ts';
-import type { OnProgress } from '#deploy/run/contract.ts';
+import type { ProgressCallback } from '#deploy/run/contract.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import { type S3Server, startS3 } from '../../../sandbox/s3.ts';
@@ -85,11 +85,13 @@ export function clusterWithBucket(): void {
       }),
     );
     vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockImplementation(async () => disks.hosts());
-    vi.spyOn(Connections.prototype, 'observe').mockImplementation(async ({ address }) => disks.seen(address));
-    vi.spyOn(Connections.prototype, 'reached').mockImplementation(address => disks.connection(address));
+    vi.spyOn(MachineConnections.prototype, 'observe').mockImplementation(async ({ address }) => disks.seen(address));
+    vi.spyOn(MachineConnections.prototype, 'reached').mockImplementation(address => disks.connection(address));
     vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
-    vi.spyOn(Connections.prototype, 'addresses', 'get').mockReturnValue(asks.map(({ address }) => address));
-    vi.spyOn(Connections.prototype, 'ask').mockImplementation(address => asks.find(one => one.address === address));
+    vi.spyOn(MachineConnections.prototype, 'addresses', 'get').mockReturnValue(asks.map(({ address }) => address));
+    vi.spyOn(MachineConnections.prototype, 'ask').mockImplementation(address =>
+      asks.find(one => one.address === address),
+    );
     vi.spyOn(ClusterMachines.prototype, 'locked', 'get').mockImplementation(() => locked);
     vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
       locked.add(address);
@@ -116,7 +118,7 @@ export const desired = { ...others, timeouts: { ...timeouts, lock: 0, image: 0 }
 
 /** Each test has a folder of its own. */
 let folder = 0;
-export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: OnProgress): RunOptions {
+export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: ProgressCallback): RunOptions {
   const backup = {
     location: `s3://starrocks/${play.folder}`,
     properties: { 'aws.s3.endpoint': s3.endpoint },
@@ -132,7 +134,7 @@ export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: OnPr
 export const quick = { pollMs: 5, stillMs: 100 };
 export const gap = { limitMs: 1000, pauseMs: 20 };
 
-export const nobody: OnProgress = () => undefined;
+export const nobody: ProgressCallback = () => undefined;
 
 export async function run(more: Partial<RunOptions> = {}) {
   const options = { ...optionsOf(new AbortController().signal, false, nobody), ...more };
@@ -152,7 +154,7 @@ export const bucketFor = (cluster: string) => {
   const { desired: of, service_secrets = {} } = optionsOf(new AbortController().signal, false, nobody);
   const { backup } = of.cluster;
   if (backup === undefined) throw new Error('no bucket');
-  const machines = () => ['10.0.0.1'].flatMap(address => Connections.prototype.ask(address) ?? []);
+  const machines = () => ['10.0.0.1'].flatMap(address => MachineConnections.prototype.ask(address) ?? []);
   return new BackupBucket(volumeSettings(backup, service_secrets), { machines, cluster, timeoutMs: 5000 });
 };
 

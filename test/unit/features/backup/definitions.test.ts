@@ -8,12 +8,12 @@ import {
   readAccounts,
   readLoginSettings,
 } from '#deploy/features/backup/definitions/accounts.ts';
-import { NAME_ONLY_READERS } from '#deploy/features/backup/definitions/definitions.ts';
+import { UNRESTORABLE_OBJECT_READERS } from '#deploy/features/backup/definitions/definitions.ts';
 import { grantStatement, parseGrantRows } from '#deploy/features/backup/definitions/grants.ts';
 import { readResourceGroups, resourceGroupChanges } from '#deploy/features/backup/definitions/resource-groups.ts';
 import { readRoutineLoads, routineLoadNote } from '#deploy/features/backup/definitions/routine-loads.ts';
 import { type DefinitionChange, sendChangesWithRetry } from '#deploy/features/backup/definitions/send-changes.ts';
-import { readExpiry, showCreateTable } from '#deploy/features/backup/definitions/table-settings.ts';
+import { readPartitionExpiry, showCreateTable } from '#deploy/features/backup/definitions/table-settings.ts';
 import { changedVariables, readVariables } from '#deploy/features/backup/definitions/variables.ts';
 import { createViewChange, hasHiddenPassword } from '#deploy/features/backup/definitions/views.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
@@ -116,7 +116,7 @@ it('keeps the global values of variables that were set, and not those of its own
 });
 
 it('finds each kind of expiry', async () => {
-  const tables = ['dyn', 'live', 'ttl', 'cond'].map(table => readExpiry(real(), { database: 'aging', table }));
+  const tables = ['dyn', 'live', 'ttl', 'cond'].map(table => readPartitionExpiry(real(), { database: 'aging', table }));
   expect(await Promise.all(tables)).toEqual([
     { 'dynamic_partition.enable': 'true' },
     { partition_live_number: '3' },
@@ -126,7 +126,7 @@ it('finds each kind of expiry', async () => {
 });
 
 it('names the tasks of people, and an external table whose password StarRocks hides', async () => {
-  expect(await NAME_ONLY_READERS['scheduled tasks']?.(real())).toEqual([
+  expect(await UNRESTORABLE_OBJECT_READERS['scheduled tasks']?.(real())).toEqual([
     { what: expect.stringMatching(/^the task nightly /), database: 'sales' },
   ]);
   const name = { database: 'reports', table: 'my' };

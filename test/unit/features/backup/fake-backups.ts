@@ -1,4 +1,4 @@
-import { isProofDatabase } from '#deploy/features/backup/starrocks/proof-database.ts';
+import { isTestRestoreDatabase } from '#deploy/features/backup/starrocks/proof-database.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { parseBackupStatement } from '../../../stand-in/fe/backup-statement.ts';
 import { infoFiles, type SnapshotTable, tabletFiles } from '../../../stand-in/fe/snapshot-files.ts';
@@ -80,7 +80,7 @@ export class FakeBackups {
       const name = names[Number(id) - 1] ?? '';
       const tables = Object.keys(this.databases[name] ?? {});
       const rows = tables.map((TableName, at): SqlRow => ({ TableId: `${at}`, TableName, Type: 'OLAP' }));
-      return isProofDatabase(name) ? rows : [...rows, { TableId: '99', TableName: 'by_day', Type: 'VIEW' }];
+      return isTestRestoreDatabase(name) ? rows : [...rows, { TableId: '99', TableName: 'by_day', Type: 'VIEW' }];
     }
     if (sql === 'SHOW BACKUP') return [...this.jobs.values()];
     if (sql === 'SHOW RESTORE') return [...this.restores.values()].flat();
@@ -99,7 +99,7 @@ export class FakeBackups {
     const hashed = /^SELECT COUNT\(\*\) AS found, SUM\(.* FROM `(\w+)`\.`(\w+)`/.exec(sql);
     if (hashed !== null) {
       const [, database = '', table = ''] = hashed;
-      const isOther = this.spoils && isProofDatabase(database);
+      const isOther = this.spoils && isTestRestoreDatabase(database);
       return [{ found: `${this.databases[database]?.[table]}`, hash: isOther ? '2' : '1' }];
     }
     if (!sql.startsWith('SELECT 0 AS part')) return undefined;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
-import { runBackupProof } from '#deploy/features/backup/prove-backup.ts';
-import { isProofDatabase } from '#deploy/features/backup/starrocks/proof-database.ts';
-import { chooseSample, type SamplePartition } from '#deploy/features/backup/starrocks/proof-sample.ts';
-import type { OnProgress } from '#deploy/run/contract.ts';
+import { runTestRestore } from '#deploy/features/backup/prove-backup.ts';
+import { isTestRestoreDatabase } from '#deploy/features/backup/starrocks/proof-database.ts';
+import { chooseSamplePartitions, type SamplePartition } from '#deploy/features/backup/starrocks/proof-sample.ts';
+import type { ProgressCallback } from '#deploy/run/contract.ts';
 import {
   bucketFor,
   clusterWithBucket,
@@ -23,9 +23,9 @@ clusterWithBucket();
 
 const prove = (signal = new AbortController().signal) => {
   const options = optionsOf(signal, false, nobody);
-  return runBackupProof(options, { pace: quick, connected: new BackupConnections(options, gap) });
+  return runTestRestore(options, { pace: quick, connected: new BackupConnections(options, gap) });
 };
-const proofs = () => Object.keys(starrocks.databases).filter(isProofDatabase);
+const proofs = () => Object.keys(starrocks.databases).filter(isTestRestoreDatabase);
 const notes = () => own().filter(name => /proofs\/.*\.json\._S3rver_object$/.test(name));
 const dropped = () => fe.statements.filter(sql => sql.startsWith('DROP') && !sql.includes('REPOSITORY'));
 
@@ -113,13 +113,13 @@ describe('what a proof brings back', () => {
     await leave(['orders'], 3);
     starrocks.databases[abandoned] = { orders: 3 };
     let told: Promise<void> | null = null;
-    const onProgress: OnProgress = ({ doing }) => {
+    const onProgress: ProgressCallback = ({ doing }) => {
       if (doing?.startsWith('looking whether another run') === true) told ??= leave(['orders'], 4);
     };
     const options = optionsOf(new AbortController().signal, false, onProgress);
     // Time enough for the other run to say that it lives.
     const pace = { pollMs: 100, stillMs: 5000 };
-    const report = await runBackupProof(options, { pace, connected: new BackupConnections(options, gap) });
+    const report = await runTestRestore(options, { pace, connected: new BackupConnections(options, gap) });
     expect([told === null, report.outcome, proofs()]).toEqual([false, 'changed', [abandoned]]);
   });
 
@@ -150,7 +150,7 @@ describe('the part that comes back', () => {
     ...more,
   });
   const names = (all: readonly SamplePartition[], seed = 'a', free = 1000 * GB) =>
-    chooseSample(all, seed, free).map(({ table }) => table);
+    chooseSamplePartitions(all, seed, free).map(({ table }) => table);
 
   it('is another one each time, and a table at most once', () => {
     const all = [...'abcdefghij'].flatMap(table => [1, 2].map(part => sample(table, 1, { partition: `p${part}` })));

@@ -4,7 +4,7 @@ import {
   parseRestoreScope,
   planRestore,
   plansUnderOriginalNames,
-  swappableTable,
+  tableWithRestoredCopy,
 } from '#deploy/features/backup/starrocks/restore-plan.ts';
 import { compareRows } from '#deploy/features/backup/starrocks/row-counts.ts';
 
@@ -79,9 +79,9 @@ it('brings chosen databases back, beside others that have tables', () => {
 
 it('tells which table has a restored one beside it', () => {
   const [one] = planned('sales.orders', { sales: ['orders'] });
-  expect(one && swappableTable(one)).toBe('sales.orders');
+  expect(one && tableWithRestoredCopy(one)).toBe('sales.orders');
   const [free] = planned('sales.orders', {});
-  expect(free && swappableTable(free)).toBeNull();
+  expect(free && tableWithRestoredCopy(free)).toBeNull();
 });
 
 const partitionsOf = (versions: Readonly<Record<string, number>>) =>

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
 import type { ClusterSql } from '#deploy/features/backup/starrocks/cluster-sql.ts';
 import { readPartitions, SHADOW_PARTITION } from '#deploy/features/backup/starrocks/partitions.ts';
-import { sampleCandidates } from '#deploy/features/backup/starrocks/proof-sample.ts';
+import { samplePartitionCandidates } from '#deploy/features/backup/starrocks/proof-sample.ts';
 import { compareRows } from '#deploy/features/backup/starrocks/row-counts.ts';
 import {
   type SnapshotInfo,
@@ -72,7 +72,7 @@ it('a proof takes sizes from the bucket, and no partition whose size is unknown'
   const bucket = { snapshotObjects: () => [objects] } as unknown as BackupBucket;
   const orders = { truncated: [2, 9, '10'], orders: [2, 9, '20'], unknown: [2, 9, '30'], empty: [1, 0, '40'] } as const;
   const databases = { sales: { snapshot: 's', timestamp: '', as_of: '', tables: ['orders'] } };
-  const samples = await sampleCandidates(
+  const samples = await samplePartitionCandidates(
     { sql: sqlWith(['truncated', 50, 1, '0']), bucket },
     { databases },
     { sales: { orders } },

@@ -4,7 +4,7 @@ import {
   jobProgress,
   snapshotName,
   snapshotStartTime,
-  tablesNamedIn,
+  tablesMentionedInError,
 } from '#deploy/features/backup/starrocks/snapshot-job.ts';
 
 const noon = new Date('2026-12-24T12:00:00.123Z');
@@ -64,5 +64,5 @@ it('keeps every name inside its quotes, and gives StarRocks three days', () => {
 
 it('finds the tables that a refusal names, and none whose name is only a part of a word', () => {
   const refusal = 'Table: orders_ext can not support backup restore, type: MYSQL';
-  expect(tablesNamedIn(refusal, ['orders', 'orders_ext', 'ext'])).toEqual(['orders_ext']);
+  expect(tablesMentionedInError(refusal, ['orders', 'orders_ext', 'ext'])).toEqual(['orders_ext']);
 });

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { VERSION } from '#deploy/base/version.ts';
-import { newClusterYaml, ownerFiles } from '#deploy/features/install/owner-files.ts';
+import { newClusterYaml, userOwnedStarterFiles } from '#deploy/features/install/owner-files.ts';
 import { bundledRelease } from '#deploy/features/install/program-files.ts';
 import type { ProgramRelease } from '#deploy/features/install/release.ts';
 import {
@@ -32,7 +32,11 @@ describe('a new repository', () => {
 
   it('has no link that leads nowhere', () => {
     const { action, workflows } = bundledRelease('');
-    const files = new Map([...ownerFiles('analytics'), ...Object.entries(action), ...Object.entries(workflows)]);
+    const files = new Map([
+      ...userOwnedStarterFiles('analytics'),
+      ...Object.entries(action),
+      ...Object.entries(workflows),
+    ]);
     const pages = [...files].filter(([path]) => path.endsWith('.md') && !path.endsWith('CHANGELOG.md'));
     const links = pages.flatMap(([path, text]) =>
       [...text.matchAll(/\]\((?!https?:)([^)]+)\)/g)].map(([, link = '']) => {

@@ -2,13 +2,13 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { preflightQuestions } from '#deploy/diagnose/machine-checks.ts';
+import { preflightProbeQuestions } from '#deploy/diagnose/machine-checks.ts';
 import { type ConditionResult, evaluateCondition } from '#deploy/planner/conditions/condition.ts';
-import { CONTAINER_HOSTS_CURRENT } from '#deploy/planner/conditions/host-names.ts';
+import { CONTAINER_HOSTS_FILE_IS_CURRENT } from '#deploy/planner/conditions/host-names.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
 import { known, reachedMachines, type World } from '#deploy/planner/world/world.ts';
-import { makeChangeCommand } from '#deploy/remote/machine/make-change.ts';
-import { type ProbeQuestion, parseProbe, probeCommand } from '#deploy/remote/machine/probe.ts';
+import { machineFixCommand } from '#deploy/remote/machine/make-change.ts';
+import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/probe.ts';
 import { Machine } from '../../remote/machine/machine.ts';
 import { cluster, deployed, emptyMachine } from '../plan/worlds.ts';
 
@@ -46,9 +46,9 @@ describe('the copy of /etc/hosts in a running container', () => {
     if (host === undefined || there === undefined) throw new Error('there is a machine');
     const names = named.hosts.map(({ address }) => address);
     const asked: ProbeQuestion[] = [{ kind: 'machine', address: 'db-1', folder: '/', before: 'change', names }];
-    const answer = parseProbe(asked, (await machine.exec(probeCommand(asked))).stdout);
+    const answer = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout);
     const files = new Map([['docker-compose.yml', Buffer.from(compose)]]);
-    return evaluateCondition(CONTAINER_HOSTS_CURRENT, {
+    return evaluateCondition(CONTAINER_HOSTS_FILE_IS_CURRENT, {
       host,
       machine: there,
       fleet: { desired: named, machines },
@@ -65,7 +65,7 @@ describe('the copy of /etc/hosts in a running container', () => {
       'warn',
       expect.stringMatching(/^On db-1, the address of db-2.* db-3 is old or missing in starrocks-fe\. /),
     ]);
-    for (const change of one?.changes ?? []) await machine.exec(makeChangeCommand(change));
+    for (const change of one?.changes ?? []) await machine.exec(machineFixCommand(change));
     expect([readFileSync(copy, 'utf8'), statSync(copy).ino]).toEqual([
       '10.0.0.2 db-2\n10.0.0.3 db-3\n10.0.0.1 db-1 # this machine, not db-2\n10.0.0.9 db-2.kafka\n',
       ino,
@@ -104,7 +104,7 @@ describe('before a deploy', () => {
       gates: [],
       outage: null,
     };
-    return [...preflightQuestions(desired, world, [{ steps: [step] }])].flatMap(([address, all]) =>
+    return [...preflightProbeQuestions(desired, world, [{ steps: [step] }])].flatMap(([address, all]) =>
       all.flatMap(one => (one.kind === 'machine' ? [`${address} ${one.before}`] : [])),
     );
   }
@@ -119,6 +119,6 @@ describe('before a deploy', () => {
 
   it('no other machine is asked in a cluster with addresses, and none if there is nothing to do', () => {
     expect(asked(addressed, withNew(deployed(addressed), '10.0.0.3'), 'add', '10.0.0.3')).toEqual(['10.0.0.3 add']);
-    expect(preflightQuestions(named, running, []).size).toBe(0);
+    expect(preflightProbeQuestions(named, running, []).size).toBe(0);
   });
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
-import { refusalsOfResults } from '#deploy/planner/conditions/condition.ts';
+import { blockingConditionProblems } from '#deploy/planner/conditions/condition.ts';
 import { HOST_NAMES_RESOLVE, ownAddresses } from '#deploy/planner/conditions/host-names.ts';
 import { cluster } from '../plan/worlds.ts';
 import { examined, good, wellMachine } from './examined.ts';
@@ -20,7 +20,7 @@ function found(known_names: string, own_addresses = 'db-1=10.0.0.1 db-2=10.0.0.2
     level: one.level,
     says: one.says.split('. ')[0],
     command: one.command,
-    refused: refusalsOfResults('db-1', [one]),
+    refused: blockingConditionProblems('db-1', [one]),
   };
 }
 

@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
 import { type MachineChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
-import { makeChangeCommand } from '#deploy/remote/machine/make-change.ts';
-import { type ProbeQuestion, parseProbe, probeCommand } from '#deploy/remote/machine/probe.ts';
+import { machineFixCommand } from '#deploy/remote/machine/make-change.ts';
+import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/probe.ts';
 import { Machine } from '../../remote/machine/machine.ts';
 import { examined } from './examined.ts';
 
@@ -26,14 +26,14 @@ function write(path: string, text: string): string {
 async function found(facts: Readonly<Record<string, string>> = {}) {
   const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.1', folder: '/', names: ['db-1', 'db-2'] }];
   machine.fakeCommand('getent', 'exit 2');
-  const told = parseProbe(asked, (await machine.exec(probeCommand(asked))).stdout).machine;
+  const told = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout).machine;
   const { late_settings = '?', hosts_template = '?', passing_lines = '?' } = told;
   const all = evaluateAllConditions(examined({ late_settings, hosts_template, passing_lines, ...facts }));
   return all.filter(({ level }) => level !== 'ok');
 }
 
 describe.each([
-  ['`doctor --fix`', makeChangeCommand],
+  ['`doctor --fix`', machineFixCommand],
   ['the printed command', (change: MachineChange) => shellCommandOfChanges([change]).replace('sudo ', '')],
 ])('%s', (_, command) => {
   it.each(['10.0.0.1 db-1', '10.0.0.1 db-1\n'])('adds whole lines to a file with the text %j', async text => {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
-import { afterWait } from '#deploy/planner/world/cluster-model.ts';
+import { worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
 import { buildView, FULL_DEPLOY, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
 import { afterOperations } from '#deploy/planner/world/operation.ts';
 import { unknown, type World } from '#deploy/planner/world/world.ts';
@@ -31,7 +31,7 @@ describe('a rollout over BEs', () => {
       for (const { title, steps, meets } of simulateRun(desired, truth.world, FULL_DEPLOY).waves) {
         let decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, memory }));
         while (decision.kind === 'wait') {
-          at = afterWait(desired, at);
+          at = worldAfterWait(desired, at);
           decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, memory }));
         }
         expect(decision).toMatchObject({ title, steps });

@@ -2,7 +2,7 @@ import type { BeService, ClusterJson, CompiledHost, FeService, ToolService } fro
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { removedServicesByHost } from '#deploy/planner/review/assumed-world.ts';
 import { freshMachine, freshWorld } from '#deploy/planner/world/build-world.ts';
-import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
@@ -186,7 +186,7 @@ export function deployed(desired: ClusterJson): World {
 
 /** The same world as a run sees it that reads the blacklists of the FEs. */
 export const withBlacklists = (desired: ClusterJson, world: World): World =>
-  afterHeartbeats(desired, { ...world, blacklists: {} });
+  worldAfterHeartbeats(desired, { ...world, blacklists: {} });
 
 /** The same for a cluster that was declared as `was`: what `desired` no longer names leaves. */
 export const becomes = (desired: ClusterJson, was: ClusterJson, before = deployed(was)): World => {

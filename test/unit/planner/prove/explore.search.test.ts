@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type Exploration, type ExplorationBounds, exploreStates } from '#deploy/planner/prove/prove.ts';
+import { exploreStates, type StateSearchLimits, type StateSearchResult } from '#deploy/planner/prove/prove.ts';
 import type { BackendRow, World } from '#deploy/planner/world/world.ts';
 import {
   addedAgain,
@@ -151,11 +151,11 @@ const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson,
   ['finds an FE that somebody dropped and added again', 1000, plain, addedAgain(deployed(plain), '10.0.0.3')],
 ];
 
-const TWO_FAULTS: ExplorationBounds = { faults: 2, limit: 200_000 };
+const TWO_FAULTS: StateSearchLimits = { faults: 2, limit: 200_000 };
 
 /** Each search is asked twice: for what goes wrong, and for how far it has looked. */
-const searched = new Map<string, Exploration>();
-function search(what: string, desired: ClusterJson, world: World): Exploration {
+const searched = new Map<string, StateSearchResult>();
+function search(what: string, desired: ClusterJson, world: World): StateSearchResult {
   const found = searched.get(what) ?? exploreStates(desired, world, everything, TWO_FAULTS);
   searched.set(what, found);
   return found;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { reviewChange } from '#deploy/planner/review/review.ts';
-import { describeDefinitionChanges } from '#deploy/planner/world/describe-changes.ts';
+import { describeContainerDefinitionChanges } from '#deploy/planner/world/describe-changes.ts';
 import { side, sides, three, yaml } from './sides.ts';
 
 const headline = (before: string, after: string): string =>
@@ -48,5 +48,5 @@ it.each([
   const { json, files } = side(yaml(three, 'defaults: { fe_env: { FLAG: "True", TZ: UTC } }\n'));
   const wanted = (address: string, path: string) => files.get(`hosts/${address}/${path}`);
   const now = (address: string, path: string) => (path === '.env' ? wanted(address, path) : compose);
-  expect(describeDefinitionChanges(json.hosts.slice(0, 1), { now, wanted })).toEqual(changes);
+  expect(describeContainerDefinitionChanges(json.hosts.slice(0, 1), { now, wanted })).toEqual(changes);
 });

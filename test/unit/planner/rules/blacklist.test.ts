@@ -12,7 +12,7 @@ import { afterOperations, type Operation } from '#deploy/planner/world/operation
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import { known, unknown, type World } from '#deploy/planner/world/world.ts';
 import type { StepRecord } from '#deploy/run/contract.ts';
-import { withFoldedReadmissions } from '#deploy/run/make-report.ts';
+import { withoutBlacklistRemovalSteps } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
 import {
   cluster,
@@ -177,7 +177,7 @@ describe('a report', () => {
         ended: 1,
       };
     });
-    const shown = withFoldedReadmissions({ ...newRunState(), plan, records });
+    const shown = withoutBlacklistRemovalSteps({ ...newRunState(), plan, records });
     return [shown.plan?.waves.flatMap(wave => wave.steps), shown.records.map(({ step }) => step)].map(list =>
       list?.map(({ action }) => action).join(' '),
     );

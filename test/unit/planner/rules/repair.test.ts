@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Intent } from '#deploy/base/verbs.ts';
+import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
@@ -22,7 +22,7 @@ import {
 const three = [{}, {}, {}];
 const desired = cluster(three);
 
-const request = (intent: Intent, more: Partial<RunRequest> = {}): RunRequest => ({
+const request = (intent: PlannerIntent, more: Partial<RunRequest> = {}): RunRequest => ({
   hosts: null,
   service: null,
   intent,

@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
-import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { afterOperation, type Operation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
-import { known, type UpgradeSwitches, unknown, type World } from '#deploy/planner/world/world.ts';
+import { known, type UpgradeSettings, unknown, type World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
   cluster,
@@ -30,7 +30,7 @@ const images = { before: {} };
 const operations = (world: World, desired = newer): Operation[] =>
   simulateRun(desired, world, everything).waves.flatMap(wave => wave.steps.flatMap(step => [...step.operations]));
 
-const switched = (world: World, desired = newer): UpgradeSwitches[] =>
+const switched = (world: World, desired = newer): UpgradeSettings[] =>
   operations(world, desired).flatMap(one =>
     one.kind === 'sql' && one.statement.kind === 'setSwitches' ? [one.statement.switches] : [],
   );
@@ -38,7 +38,7 @@ const switched = (world: World, desired = newer): UpgradeSwitches[] =>
 const codes = (desired: typeof newer, world: World): string[] =>
   makePlan(desired, world, everything).problems.map(one => one.code);
 
-const usual: UpgradeSwitches = {
+const usual: UpgradeSettings = {
   tablet_sched_max_scheduling_tablets: '2000',
   tablet_sched_max_balancing_tablets: '500',
   tablet_sched_disable_balance: 'false',
@@ -46,7 +46,7 @@ const usual: UpgradeSwitches = {
   metadata_ignore_unknown_operation_type: 'false',
 };
 
-const none: UpgradeSwitches = {
+const none: UpgradeSettings = {
   tablet_sched_max_scheduling_tablets: '0',
   tablet_sched_max_balancing_tablets: '0',
   tablet_sched_disable_balance: 'true',
@@ -54,13 +54,13 @@ const none: UpgradeSwitches = {
   metadata_ignore_unknown_operation_type: 'false',
 };
 
-const withSwitches = (world: World, switches: UpgradeSwitches): World => ({
+const withSwitches = (world: World, switches: UpgradeSettings): World => ({
   ...world,
   switches: Object.fromEntries(Object.keys(world.switches).map(address => [address, switches])),
 });
 
 /** A run that was killed has written them down. */
-const withSaved = (world: World, switches: UpgradeSwitches, unhealthy = 0): World =>
+const withSaved = (world: World, switches: UpgradeSettings, unhealthy = 0): World =>
   ['10.0.0.1', '10.0.0.2', '10.0.0.3'].reduce(
     (at, address) =>
       withMachine(at, address, machine =>
@@ -86,7 +86,7 @@ function halfway(desired: typeof newer, world: World, until: (step: Step) => boo
   for (const wave of simulateRun(desired, world, everything).waves) {
     if (wave.steps.some(step => step.action !== 'prepare' && step.action !== 'note' && until(step))) return at;
     for (const operation of wave.steps.flatMap(step => step.operations)) at = afterOperation(operation, desired, at);
-    at = afterHeartbeats(desired, at);
+    at = worldAfterHeartbeats(desired, at);
   }
   throw new Error('there is no such step');
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { monitoringRows } from '#deploy/planner/verify/tools.ts';
+import { monitoringTableRows } from '#deploy/planner/verify/tools.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { Container, World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, holding, silent, withContainer, withMachine } from '../plan/worlds.ts';
@@ -17,7 +17,7 @@ const withGrafana = (change: Partial<Container>, world = well): World =>
 describe('the monitoring', () => {
   it('is well if its containers run as declared and answer', () => {
     expect(found(well)).toEqual([]);
-    expect(monitoringRows(watched, well)).toEqual([
+    expect(monitoringTableRows(watched, well)).toEqual([
       { Monitoring: 'prometheus', URL: 'http://10.0.0.3:9090', State: 'answers' },
       { Monitoring: 'alertmanager', URL: 'http://10.0.0.3:9093', State: 'answers' },
       { Monitoring: 'grafana', URL: 'http://10.0.0.3:3000', State: 'answers' },
@@ -47,7 +47,7 @@ describe('the monitoring', () => {
     ],
   ] as const)('is not: %s', (what, world) => {
     expect(found(world)).toEqual([[GRAFANA, 'error', what]]);
-    expect(monitoringRows(watched, world)[2]?.['State']).toBe(what);
+    expect(monitoringTableRows(watched, world)[2]?.['State']).toBe(what);
     const lost = { ...world, cluster: { known: false as const, reason: 'no FE answers' } };
     expect(found(lost)).toContainEqual([GRAFANA, 'error', what]);
   });
@@ -59,7 +59,7 @@ describe('the monitoring', () => {
 
   it('is unknown while its machine does not answer, which the report says already', () => {
     const away = { ...well, hosts: { ...well.hosts, '10.0.0.3': { known: false as const, reason: 'it is off' } } };
-    expect(monitoringRows(watched, away).map(({ State }) => State)).toEqual(['unknown', 'unknown', 'unknown']);
+    expect(monitoringTableRows(watched, away).map(({ State }) => State)).toEqual(['unknown', 'unknown', 'unknown']);
     expect(found(away)).toEqual([]);
   });
 });

@@ -1,5 +1,5 @@
 import { DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
-import { assumedWorld } from '#deploy/planner/review/assumed-world.ts';
+import { simulateDeployedBase } from '#deploy/planner/review/assumed-world.ts';
 import { known, type World } from '#deploy/planner/world/world.ts';
 import type { DesiredState } from '#deploy/remote/repository/desired-state.ts';
 import { side, three } from '../review/sides.ts';
@@ -27,7 +27,7 @@ export class Compiled {
 
   /** The world in which this deploy finds the machines as another one has left them. */
   runningAs(before: Compiled): World {
-    const world = assumedWorld(before.desired.cluster, this.desired.cluster);
+    const world = simulateDeployedBase(before.desired.cluster, this.desired.cluster);
     const hosts = this.desired.cluster.hosts.map(({ address, files }) => {
       const machine = world.hosts[address];
       if (machine?.known !== true) throw new Error(`${address} is not known`);

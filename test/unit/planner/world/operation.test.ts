@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
-import { afterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { operationOutcomes } from '#deploy/planner/world/operation.ts';
 import { unknown, type World } from '#deploy/planner/world/world.ts';
@@ -12,12 +12,12 @@ describe('what a cluster does by itself', () => {
   it('is not led by an observer, and observers are no majority', () => {
     const desired = cluster([{}, { fe: 'observer' }, { fe: 'observer' }]);
     const off = stopped(deployed(desired), '10.0.0.1', 'starrocks-fe');
-    expect(afterHeartbeats(desired, { ...off, cluster: unknown('nobody leads') }).cluster.known).toBe(false);
+    expect(worldAfterHeartbeats(desired, { ...off, cluster: unknown('nobody leads') }).cluster.known).toBe(false);
   });
 
   it('lets nodes that leave keep the release that they run', () => {
     const now = cluster([{}, {}, {}], { version: '3.4.10' });
-    const { cluster: found } = afterHeartbeats(now, becomes(now, cluster([{}, {}, {}, {}])));
+    const { cluster: found } = worldAfterHeartbeats(now, becomes(now, cluster([{}, {}, {}, {}])));
     if (!found.known) throw new Error(found.reason);
     const { frontends, backends } = found.value;
     const versions = [...frontends, ...backends].filter(row => row.host === '10.0.0.4').map(row => row.version);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Intent } from '#deploy/base/verbs.ts';
+import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import type { ClusterRows, World } from '#deploy/planner/world/world.ts';
 import { nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
@@ -24,7 +24,7 @@ const called = (
 const refused = (
   world: World,
   wanted = desired,
-  intent: Intent = 'converge',
+  intent: PlannerIntent = 'converge',
   hosts: ReadonlySet<string> | null = null,
 ) => {
   const { waves, problems } = makePlan(wanted, world, { ...everything, intent, hosts });

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { expectedRowChanges } from '#deploy/planner/world/rows.ts';
+import { expectedMemberChanges } from '#deploy/planner/world/rows.ts';
 import { known, type World } from '#deploy/planner/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
 const contract = (desired: ClusterJson, world: World) =>
-  expectedRowChanges(world, makePlan(desired, world, everything).end);
+  expectedMemberChanges(world, makePlan(desired, world, everything).end);
 
 describe('the rows that a plan leads to', () => {
   it('are all new in a first bootstrap', () => {

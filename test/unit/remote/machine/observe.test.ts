@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '#deploy/base/error.ts';
-import { type ObservedMachine, UPGRADE_SWITCHES } from '#deploy/planner/world/world.ts';
+import { type ObservedMachine, UPGRADE_SETTING_NAMES } from '#deploy/planner/world/world.ts';
 import {
   NO_CACHED_FACTS,
   observeArguments,
@@ -182,7 +182,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     write(m, 'data/fe/meta/image/VERSION', '#x\nclusterId=12345\ntoken=t\n');
     write(m, 'data/fe/meta/bdb/00000000.jdb', 'x');
     for (const image of ['image.9', 'image.112', 'image.ckpt']) write(m, `data/fe/meta/image/${image}`, 'x');
-    write(m, 'state/fe/switches', `${UPGRADE_SWITCHES.map(key => `${key} 7\n`).join('')}unhealthy 4\n`);
+    write(m, 'state/fe/switches', `${UPGRADE_SETTING_NAMES.map(key => `${key} 7\n`).join('')}unhealthy 4\n`);
     write(m, 'data/fe/state/member', '12345\n');
     write(m, 'data/fe/state/peers', '10.0.0.2\n10.0.0.3\n');
     write(m, 'state/fe/peers', '10.0.0.3\nno machine\n');
@@ -211,7 +211,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
         founding: false,
         refused: true,
         peers: ['10.0.0.2', '10.0.0.3'],
-        switches: Object.fromEntries(UPGRADE_SWITCHES.map(key => [key, '7'])),
+        switches: Object.fromEntries(UPGRADE_SETTING_NAMES.map(key => [key, '7'])),
         unhealthy: 4,
       },
     });

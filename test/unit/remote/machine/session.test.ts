@@ -18,9 +18,9 @@ import { Duplex, Transform } from 'node:stream';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { DeployError } from '#deploy/base/error.ts';
 import { shellQuote } from '#deploy/base/shell-text.ts';
-import { known, UPGRADE_SWITCHES, type UpgradeSwitches, unknown } from '#deploy/planner/world/world.ts';
+import { known, UPGRADE_SETTING_NAMES, type UpgradeSettings, unknown } from '#deploy/planner/world/world.ts';
 import historyScript from '#deploy/remote/machine/history.sh';
-import { parseHistory } from '#deploy/remote/machine/history.ts';
+import { splitAuditRecords } from '#deploy/remote/machine/history.ts';
 import { type CachedMachineFacts, observeCommand, parseObservation } from '#deploy/remote/machine/observation.ts';
 import type { SessionOperation } from '#deploy/remote/machine/requests.ts';
 import { type MachineSession, openMachineSession, SESSION_SCRIPT } from '#deploy/remote/machine/session.ts';
@@ -564,8 +564,8 @@ describeOnMachines(shells, 'a session in', shell => {
     const m = machine(shell);
     const s = await locked(m);
     const switches = Object.fromEntries(
-      UPGRADE_SWITCHES.map((key, at) => [key, at < 2 ? '500' : 'false']),
-    ) as UpgradeSwitches;
+      UPGRADE_SETTING_NAMES.map((key, at) => [key, at < 2 ? '500' : 'false']),
+    ) as UpgradeSettings;
     await s.run({ kind: 'writeSwitches', host: at, switches, unhealthy: 3, reads_newer: true });
     expect(m.read('state/fe/switches')).toBe(
       'tablet_sched_max_scheduling_tablets 500\ntablet_sched_max_balancing_tablets 500\n' +
@@ -1205,7 +1205,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const record = JSON.stringify({ why: hostileTexts });
     await s.record(`${record}\n`);
     const { stdout } = await m.exec(`sh -c ${shellQuote(historyScript)} sh ${shellQuote(m.deploy)}`);
-    expect(parseHistory(stdout)).toEqual([`${record}\n`]);
+    expect(splitAuditRecords(stdout)).toEqual([`${record}\n`]);
   });
 
   it('leaves no temporary folder behind', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { maskedValues } from '#deploy/remote/repository/secrets.ts';
+import { secretValuesToMask } from '#deploy/remote/repository/secrets.ts';
 import { cluster } from '../../planner/plan/worlds.ts';
 
 it('are found in the conf files, and ordinary words are left readable', () => {
@@ -17,5 +17,5 @@ JAVA_OPTS = "-Xmx8g -Djavax.net.ssl.trustStorePassword=Trust-me-1"
       ]),
     ],
   ]);
-  expect(maskedValues({ cluster: cluster([{}]), files }, {})).toEqual(['abcd/EFGH+1234=', 'Trust-me-1']);
+  expect(secretValuesToMask({ cluster: cluster([{}]), files }, {})).toEqual(['abcd/EFGH+1234=', 'Trust-me-1']);
 });

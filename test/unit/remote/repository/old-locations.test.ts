@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { known, type World } from '#deploy/planner/world/world.ts';
-import { findRemovedLocations } from '#deploy/remote/repository/earlier-settings.ts';
+import { findRemovedLocationLabels } from '#deploy/remote/repository/earlier-settings.ts';
 import { cluster, deployed, type HostSketch } from '../../planner/plan/worlds.ts';
 import { gitIn } from './git-in.ts';
 
@@ -41,8 +41,8 @@ it('finds labels that cluster.yaml has given and no longer names, and leaves tho
   const now = commit({}, { location: 'rack:r2' }, {});
   commit({ be_conf: 'x' }, { location: 'rack:r2' }, {});
   const first = now.hosts[0]?.address ?? '';
-  expect(await findRemovedLocations(generated(), now, labelled('rack:r1', 'rack:r2', 'rack:r1'))).toEqual({
+  expect(await findRemovedLocationLabels(generated(), now, labelled('rack:r1', 'rack:r2', 'rack:r1'))).toEqual({
     [first]: 'rack:r1',
   });
-  expect(await findRemovedLocations(generated(), now, labelled('by:hand', 'rack:r2', ''))).toEqual({});
+  expect(await findRemovedLocationLabels(generated(), now, labelled('by:hand', 'rack:r2', ''))).toEqual({});
 });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import {
-  countScarceTablets,
+  countTabletsAtRiskWithoutBe,
   parseDataTables,
   partitionsByReplicas,
-  partitionsStatement,
-  replicasStatement,
+  showPartitionsStatement,
+  showReplicaStatusStatement,
   showTablesStatement,
 } from '#deploy/remote/starrocks/replicas.ts';
 
@@ -26,9 +26,9 @@ describe('the tablets that a BE has and other BEs could not replace', () => {
     ['no other one exists', 1, ['1 DEAD'], 1],
     ['it has no replica of the tablet', 3, ['2 DEAD', '3 DEAD'], 0],
   ])('%s', (_, wanted, replicas, scarce) => {
-    expect(countScarceTablets('1', [...tablet('7', ...replicas), ...tablet('8', '1 OK', '2 OK', '3 OK')], wanted)).toBe(
-      scarce,
-    );
+    expect(
+      countTabletsAtRiskWithoutBe('1', [...tablet('7', ...replicas), ...tablet('8', '1 OK', '2 OK', '3 OK')], wanted),
+    ).toBe(scarce);
   });
 });
 
@@ -42,11 +42,13 @@ describe('the questions for replicas', () => {
     const [table, view] = parseDataTables('shop', '10', rows);
     if (table === undefined || view === undefined) throw new Error('two of them have data');
     expect([table.materialized, view.materialized]).toEqual([false, true]);
-    expect(replicasStatement(table, null)).toBe(
+    expect(showReplicaStatusStatement(table, null)).toBe(
       'ADMIN SHOW REPLICA STATUS FROM `shop`.`t``0` WHERE STATUS != "MISSING"',
     );
-    expect(replicasStatement(table, new Set(['p`1', 'p2']))).toContain('`t``0` PARTITION (`p``1`, `p2`) WHERE');
-    expect(partitionsStatement(view)).toBe("SHOW PROC '/dbs/10/22/partitions'");
+    expect(showReplicaStatusStatement(table, new Set(['p`1', 'p2']))).toContain(
+      '`t``0` PARTITION (`p``1`, `p2`) WHERE',
+    );
+    expect(showPartitionsStatement(view)).toBe("SHOW PROC '/dbs/10/22/partitions'");
     expect(showTablesStatement("10001' OR")).toBe("SHOW PROC '/dbs/10001'");
   });
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
-import { observeScarceTablets } from '#deploy/remote/starrocks/table-replicas.ts';
+import { countTabletsAtRiskByBe } from '#deploy/remote/starrocks/table-replicas.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 
 let fe: FakeFe;
@@ -31,7 +31,7 @@ const replicas = (...all: readonly string[]): SqlRow[] =>
 
 const ask = { address: '127.0.0.1', clock_skew_ms: 0, forward: () => fe.connect() };
 const observe = () =>
-  observeScarceTablets(ask, ['1', '3'], { query_port: 9030, user: 'root', password: null, timeoutMs: 3000 });
+  countTabletsAtRiskByBe(ask, ['1', '3'], { query_port: 9030, user: 'root', password: null, timeoutMs: 3000 });
 
 it('counts a missing replica by what its partition should have', async () => {
   // Of three replicas, one is missing: without BE 1, only one is left. The old partition wants only two.

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { newFrontendRow } from '#deploy/planner/world/build-world.ts';
 import type { FrontendRow } from '#deploy/planner/world/world.ts';
-import { applySettingsOnTrial, type NodeHealth } from '#deploy/remote/starrocks/live-settings.ts';
+import { applySettingsWithRollback, type NodeHealth } from '#deploy/remote/starrocks/live-settings.ts';
 import { problemOf } from '../../problem-of.ts';
 import { type FakeFe, fakeFe } from './fake-fe.ts';
 
@@ -36,7 +36,7 @@ async function tried(health: (look: number) => NodeHealth, limitMs = 60_000): Pr
   const setAlone = async (values: Readonly<Record<string, string>>) => {
     value = values['qe_slow_log_ms'] ?? value;
   };
-  await applySettingsOnTrial(
+  await applySettingsWithRollback(
     {
       kind: 'setSettings',
       service: 'starrocks-fe',

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { observeWideTables } from '#deploy/remote/starrocks/table-replicas.ts';
+import { findTablesWithTooManyReplicas } from '#deploy/remote/starrocks/table-replicas.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 
 let fe: FakeFe;
@@ -10,7 +10,8 @@ beforeEach(async () => {
 afterEach(() => fe.close());
 
 const ask = { address: '127.0.0.1', clock_skew_ms: 0, forward: () => fe.connect() };
-const observe = () => observeWideTables(ask, 2, { query_port: 9030, user: 'root', password: null, timeoutMs: 3000 });
+const observe = () =>
+  findTablesWithTooManyReplicas(ask, 2, { query_port: 9030, user: 'root', password: null, timeoutMs: 3000 });
 
 it('finds tables with a partition that needs more BEs than there will be, without those of StarRocks itself', async () => {
   const partition = (count: number, key = '') => ({

@@ -1,7 +1,7 @@
 import { DeployError } from '../base/error.ts';
 import { VERB_NAMES, VERBS, type Verb } from '../base/verbs.ts';
 import { runVerb } from '../features/dispatch.ts';
-import { createGitHubClient, type Env, gitHubApiUrl } from '../remote/github/client.ts';
+import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import { NoReleaseError } from '../remote/github/release-assets.ts';
 import { syncIssue } from '../remote/github/sync-issue.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
@@ -19,7 +19,7 @@ import { encodeApproval } from '../run/approval.ts';
 import { destroyCommands } from '../run/destroy-commands.ts';
 import { trackProgress } from '../run/track-progress.ts';
 import { runCheckMode } from './check.ts';
-import { clusterOfStep, hostsInput, knownHostsInput, verbInputFromStep } from './inputs.ts';
+import { clusterFromStepInputs, hostsInput, knownHostsInput, verbInputFromStep } from './inputs.ts';
 import {
   annotateJob,
   appendJobSummary,
@@ -146,12 +146,12 @@ async function runUpdate(): Promise<void> {
 }
 
 async function printDestroyCommands(): Promise<void> {
-  const { cluster } = await readDesiredState(clusterOfStep().generated);
+  const { cluster } = await readDesiredState(clusterFromStepInputs().generated);
   printToJobLog(destroyCommands(cluster, hostsInput()));
 }
 
 /** Opens, updates or closes the drift issue. @returns one sentence about it @throws DeployError E_GITHUB… */
-export async function publishDriftIssue(report: RunReport, token: string, env: Env): Promise<string> {
+export async function publishDriftIssue(report: RunReport, token: string, env: ProcessEnvironment): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'];
   if (repository === undefined) return 'No issue was updated, because this is not a workflow run.';
   if (report.outcome === 'locked') return 'The issue was not updated, because another run is changing the cluster.';

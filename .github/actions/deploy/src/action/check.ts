@@ -1,6 +1,6 @@
 import { checkGenerated, type GeneratedCheck } from '../remote/repository/check-generated.ts';
 import { checkAnnotations, checkSummary } from '../report/check-summary.ts';
-import { allClustersOfStep, type ClusterFiles, clustersOrChosenOne } from './inputs.ts';
+import { allClustersUnlessOneIsNamed, type ClusterFiles, clusterFilesToProcess } from './inputs.ts';
 import { annotateJob, appendJobSummary, failJob, setOutputs } from './job.ts';
 import { ReportFolder } from './report-folder.ts';
 
@@ -8,7 +8,7 @@ import { ReportFolder } from './report-folder.ts';
 export async function runCheckMode(): Promise<void> {
   const folder = await ReportFolder.open('check');
   const checked: GeneratedCheck[] = [];
-  for (const cluster of clustersOrChosenOne(allClustersOfStep())) checked.push(await checkCluster(cluster));
+  for (const cluster of clusterFilesToProcess(allClustersUnlessOneIsNamed())) checked.push(await checkCluster(cluster));
   const whole = checked.map(({ patch }) => patch).join('');
   const patch = whole === '' ? '' : await folder.write('generated.patch', whole);
   const changed = checked.some(isStale);

@@ -20,7 +20,7 @@ const namedFiles = (): ClusterFiles => ({
 });
 
 /** Returns the one cluster that the step is about. */
-export function clusterOfStep(): ClusterFiles {
+export function clusterFromStepInputs(): ClusterFiles {
   const [files, name] = [namedFiles(), stepInput('cluster-name')];
   // If the root folder has no cluster but other folders do, look up by name: that error lists the existing clusters.
   const isNone = isDeepStrictEqual(files, atTop()) && !existsSync(files.file) && findClusters('.').length > 0;
@@ -28,11 +28,11 @@ export function clusterOfStep(): ClusterFiles {
 }
 
 /** Returns every cluster of the repository; [] if the workflow names one, or there is none. */
-export const allClustersOfStep = (): readonly ClusterLocation[] =>
+export const allClustersUnlessOneIsNamed = (): readonly ClusterLocation[] =>
   isDeepStrictEqual(namedFiles(), atTop()) && stepInput('cluster-name') === '' ? repositoryClusters('.') : [];
 
-export const clustersOrChosenOne = (all: readonly ClusterLocation[]): readonly ClusterFiles[] =>
-  all.length === 0 ? [clusterOfStep()] : all;
+export const clusterFilesToProcess = (all: readonly ClusterLocation[]): readonly ClusterFiles[] =>
+  all.length === 0 ? [clusterFromStepInputs()] : all;
 
 export const knownHostsInput = (): string => stepInput('known-hosts') || KNOWN_HOSTS_FILE;
 
@@ -43,7 +43,7 @@ export function verbInputFromStep(mode: Verb): VerbInput {
   if (privateKey === null) {
     throw invalidInputError('ssh-key', 'is empty: is the secret set, in the environment that this job names?');
   }
-  const { file, generated } = clusterOfStep();
+  const { file, generated } = clusterFromStepInputs();
   return {
     mode,
     generated,

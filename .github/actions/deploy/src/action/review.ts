@@ -3,28 +3,28 @@ import { type ClusterLocation, declaredClusterName } from '#compiler/command/fin
 import { sha256 } from '#compiler/emit/sha256.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError, type Problem } from '../base/error.ts';
-import { visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { untrustedHostNames } from '../diagnose/host-keys.ts';
-import { createGitHubClient, type Env, type GitHub, gitHubApiUrl } from '../remote/github/client.ts';
+import { createGitHubClient, type GitHub, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import {
   type CommentUpsertResult,
-  throwOldPlanError,
+  throwStalePlanCommentError,
   updateComment,
   upsertComment,
 } from '../remote/github/upsert-comment.ts';
 import { checkGenerated, readGeneratedTree } from '../remote/repository/check-generated.ts';
 import {
   clustersOfCommit,
-  fileTexts,
   readTreeAtCommit,
   reviewAgainstCommit,
+  textsByPathOfTree,
   trialMergeBase,
 } from '../remote/repository/compare-commits.ts';
 import { parseKnownHosts } from '../remote/ssh/known-hosts.ts';
 import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
 import { problemText } from '../report/note-log.ts';
 import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
-import { allClustersOfStep, type ClusterFiles, clustersOrChosenOne, knownHostsInput } from './inputs.ts';
+import { allClustersUnlessOneIsNamed, type ClusterFiles, clusterFilesToProcess, knownHostsInput } from './inputs.ts';
 import {
   annotateJob,
   appendJobSummary,
@@ -40,10 +40,10 @@ import { ReportFolder } from './report-folder.ts';
 /** Shows what a pull request would do, without a login to any machine. */
 export async function runReviewMode(): Promise<void> {
   const folder = await ReportFolder.open('review');
-  const all = allClustersOfStep();
+  const all = allClustersUnlessOneIsNamed();
   const token = secretInput('github-token');
   const reviewed: ClusterReview[] = [];
-  for (const cluster of clustersOrChosenOne(all))
+  for (const cluster of clusterFilesToProcess(all))
     reviewed.push(...(await reviewCluster(cluster, Math.max(1, all.length), token)));
   if (all.length > 0)
     for (const text of await commentsOnRemovedClusters(all, stepInput('base'), process.env))
@@ -151,7 +151,7 @@ interface ClusterReview extends ReviewComment {
  * Plans from generated/ of the base commit to generated/ of this checkout.
  * @throws DeployError E_BASE, E_GENERATED_BROKEN
  */
-export async function reviewPullRequest(input: ReviewInput, env: Env): Promise<ClusterReview> {
+export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironment): Promise<ClusterReview> {
   const event = await eventOf(env);
   const base = await baseOf(input, event);
   const { found, head, before, keys } = await reviewAgainstCommit(base, input);
@@ -185,7 +185,7 @@ export async function reviewPullRequest(input: ReviewInput, env: Env): Promise<C
 export async function commentsOnRemovedClusters(
   all: readonly Pick<ClusterLocation, 'declares' | 'file'>[],
   base: string,
-  env: Env,
+  env: ProcessEnvironment,
 ): Promise<ReviewComment[]> {
   const event = await eventOf(env);
   const { pull, head: commit } = event;
@@ -211,7 +211,7 @@ export async function commentsOnRemovedClusters(
 export async function commentOnFailedReview(
   problem: Problem,
   input: ReviewInput,
-  env: Env,
+  env: ProcessEnvironment,
 ): Promise<ReviewComment | null> {
   const event = await eventOf(env);
   const { pull, head: commit } = event;
@@ -219,7 +219,7 @@ export async function commentOnFailedReview(
     await readTreeAtCommit(process.cwd(), await baseOf(input, event), input.generated).catch(
       () => new Map<string, string>(),
     ),
-    await readGeneratedTree(input.generated).then(fileTexts, () => new Map<string, string>()),
+    await readGeneratedTree(input.generated).then(textsByPathOfTree, () => new Map<string, string>()),
   ];
   const declared = await readFile(input.clusterFile, 'utf8').catch(() => '');
   const [cluster] = [...files.map(one => one.get('cluster.json') ?? ''), declared].flatMap(
@@ -271,7 +271,7 @@ const RESULT_SENTENCES: Record<CommentUpsertResult | 'left out', string> = {
 export async function publishReviewComment(
   { comment: body, marker, pull, commit, isNews }: ReviewComment,
   token: string | null,
-  env: Env,
+  env: ProcessEnvironment,
 ): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'];
   if (pull === null || token === null || repository === undefined) return 'There is no pull request to comment on.';
@@ -290,7 +290,7 @@ const headOf = (github: GitHub, pull: number): Promise<string | null> =>
     ({ head }) => head?.sha ?? null,
     error => {
       if (error instanceof DeployError && error.problem.code === 'E_GITHUB_FORBIDDEN') return null;
-      return throwOldPlanError(error);
+      return throwStalePlanCommentError(error);
     },
   );
 
@@ -316,14 +316,14 @@ function parsedEvent(saved: string | Uint8Array, file: string) {
   } catch {
     throw new DeployError({
       code: 'E_INPUT',
-      message: `${visibleText(file)}, which GITHUB_EVENT_PATH names, holds no JSON.`,
+      message: `${escapeControlCharacters(file)}, which GITHUB_EVENT_PATH names, holds no JSON.`,
       hint: 'GitHub writes this file. Leave the variable out where no event of GitHub started the run.',
     });
   }
 }
 
 /** Reads the event of a pull request, or of a merge queue's trial, which has no number. */
-async function eventOf(env: Env): Promise<Event> {
+async function eventOf(env: ProcessEnvironment): Promise<Event> {
   const file = env['GITHUB_EVENT_PATH'];
   const event = file === undefined ? {} : parsedEvent(await readFile(file).catch(() => '{}'), file);
   const number = event?.pull_request?.number;

@@ -4,7 +4,7 @@ import { type ClusterLocation, isClusterFile } from '#compiler/command/find-clus
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { nullOnDeployError } from '../base/error.ts';
 import { runProgram } from '../base/run-program.ts';
-import { createGitHubClient, type Env, gitHubApiUrl } from '../remote/github/client.ts';
+import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 
 /**
  * Returns the clusters whose files have changed since the last successful run of this workflow. So a later run picks up
@@ -15,7 +15,7 @@ import { createGitHubClient, type Env, gitHubApiUrl } from '../remote/github/cli
 export async function touchedClusters(
   all: readonly ClusterLocation[],
   token: string | null,
-  env: Env,
+  env: ProcessEnvironment,
 ): Promise<readonly ClusterLocation[]> {
   if (all.length < 2 || env['GITHUB_EVENT_NAME'] !== 'push') return all;
   const base = await lastSuccess(token, env);
@@ -41,7 +41,7 @@ export function declaresBackup({ generated }: Pick<ClusterLocation, 'generated'>
   return cluster === null || cluster.backup !== undefined;
 }
 
-async function lastSuccess(token: string | null, env: Env): Promise<string | null> {
+async function lastSuccess(token: string | null, env: ProcessEnvironment): Promise<string | null> {
   const { GITHUB_REPOSITORY: repository, GITHUB_WORKFLOW_REF: workflow } = env;
   if (token === null || repository === undefined || workflow === undefined) return null;
   // `acme/infra/.github/workflows/deploy.yml@refs/heads/main`

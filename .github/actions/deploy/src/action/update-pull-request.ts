@@ -3,7 +3,13 @@ import { DeployError } from '../base/error.ts';
 import { runProgram } from '../base/run-program.ts';
 import { isFromTemplate, prepareUpdate, workflowPatch } from '../features/install/repository-update.ts';
 import { type CommitFile, commitToBranch, lastPullRequest } from '../remote/github/branch.ts';
-import { createGitHubClient, type Env, type GitHub, GitHubError, gitHubApiUrl } from '../remote/github/client.ts';
+import {
+  createGitHubClient,
+  type GitHub,
+  GitHubError,
+  gitHubApiUrl,
+  type ProcessEnvironment,
+} from '../remote/github/client.ts';
 import { reviewAgainstCommit } from '../remote/repository/compare-commits.ts';
 import { repositoryClusters } from '../remote/repository/repository-clusters.ts';
 import { updatePullRequestBody, updatePullRequestTitle } from '../report/update-pull-request.ts';
@@ -15,7 +21,7 @@ const BRANCH = 'starrocks-ha/update';
  * @returns one sentence about it
  * @throws DeployError E_RELEASE, E_GITHUB…
  */
-export async function updatePullRequest(knownHosts: string, token: string, env: Env): Promise<string> {
+export async function updatePullRequest(knownHosts: string, token: string, env: ProcessEnvironment): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'] ?? '';
   const from = { folder: '.', source: '', sha256: null, mayWriteWorkflows: false };
   if (isFromTemplate('.'))
@@ -48,7 +54,7 @@ export async function updatePullRequest(knownHosts: string, token: string, env: 
   }
 }
 
-async function open(github: GitHub, text: { title: string; body: string }, env: Env): Promise<number> {
+async function open(github: GitHub, text: { title: string; body: string }, env: ProcessEnvironment): Promise<number> {
   const base = env['GITHUB_REF_NAME'] ?? 'main';
   const made = await github.post<{ number: number }>('pulls', { ...text, head: BRANCH, base }).catch(error => {
     if (!(error instanceof GitHubError) || error.status !== 403) throw error;

@@ -11,7 +11,7 @@ interface Description {
   /** A sentence that follows the verdict of a run that changed something. */
   readonly afterwards?: string;
   /** The planner's task. */
-  readonly intent: Intent;
+  readonly intent: PlannerIntent;
   /** The verb is a manual intervention, so the user must give a reason, which the audit record keeps. */
   readonly needsReason?: true;
   /** The verb starts services, so its run needs their secrets. */
@@ -188,4 +188,13 @@ export const VERB_NAMES = Object.keys(DESCRIPTIONS) as readonly Verb[];
  * - `rebalance`: restore the balancing of tablets after an interrupted change of the version.
  * - `reboot`: reboot the chosen machines one by one.
  */
-export type Intent = 'converge' | 'restart' | 'register' | 'drop' | 'stop' | 'start' | 'adopt' | 'rebalance' | 'reboot';
+export type PlannerIntent =
+  | 'converge'
+  | 'restart'
+  | 'register'
+  | 'drop'
+  | 'stop'
+  | 'start'
+  | 'adopt'
+  | 'rebalance'
+  | 'reboot';

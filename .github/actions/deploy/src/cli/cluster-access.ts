@@ -40,7 +40,7 @@ export interface TargetMachine {
   readonly host: CompiledHost | null;
 }
 
-export const hostsInOption = (options: { readonly hosts?: string }): string[] => splitList(options.hosts ?? '');
+export const parseHostsOption = (options: { readonly hosts?: string }): string[] => splitList(options.hosts ?? '');
 
 /** Seconds for the login to a machine that no cluster.yaml describes. */
 const LOGIN_S = 10;
@@ -50,7 +50,7 @@ const LOGIN_S = 10;
  * @throws DeployError E_UNKNOWN_HOST, those of generated/, or those of a login to StarRocks
  */
 export async function findTargetMachines(options: ClusterAccessOptions): Promise<readonly TargetMachine[]> {
-  const wanted = hostsInOption(options);
+  const wanted = parseHostsOption(options);
   if (options.address === undefined) {
     const { cluster } = await readDesiredState(options.generated);
     return chosenHosts(cluster, wanted)

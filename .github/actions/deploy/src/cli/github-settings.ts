@@ -1,6 +1,6 @@
 import { DeployError } from '../base/error.ts';
 import type { MachineCheck } from '../diagnose/machine-checks.ts';
-import { createGitHubClient, type Env, type GitHub, GitHubError } from '../remote/github/client.ts';
+import { createGitHubClient, type GitHub, GitHubError, type ProcessEnvironment } from '../remote/github/client.ts';
 import {
   apiUrlOfServer,
   defaultGitHubServer,
@@ -25,7 +25,7 @@ export interface GitHubSetup {
 /** Checks the settings on GitHub that the workflows need and cannot make: two environments, secrets and a variable. */
 export async function checkGitHubSettings(
   { repository, host, environment, password }: GitHubSetup,
-  env: Env,
+  env: ProcessEnvironment,
 ): Promise<MachineCheck[]> {
   const unknown = (seen: string, mend: string): MachineCheck[] => [
     { host: GITHUB, check: 'environments, secrets and the runner', level: 'unknown', seen, mend },

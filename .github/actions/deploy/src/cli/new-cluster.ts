@@ -10,9 +10,9 @@ import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
 import type { NewCluster } from '../features/install/owner-files.ts';
 import {
+  inspectNewMachineCommand,
   type NewMachineFacts,
-  newMachineCommand,
-  parseNewMachine,
+  parseNewMachineFacts,
   suggestedLoginUser,
 } from '../remote/machine/new-machine.ts';
 import { execOnce } from '../remote/ssh/connection-pool.ts';
@@ -261,9 +261,9 @@ async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly
     const said = await probeNewMachine(first, user, credentials);
     const other = suggestedLoginUser(said);
     if (other !== undefined && !wanted.includes(other)) wanted.push(other);
-    if (parseNewMachine(said) === null) continue;
+    if (parseNewMachineFacts(said) === null) continue;
     const all = await Promise.all(
-      keys.map(async key => [key.host, parseNewMachine(await probeNewMachine(key, user, credentials))] as const),
+      keys.map(async key => [key.host, parseNewMachineFacts(await probeNewMachine(key, user, credentials))] as const),
     );
     return { user, machines: new Map(all.flatMap(([host, seen]) => (seen === null ? [] : [[host, seen] as const]))) };
   }
@@ -278,7 +278,7 @@ async function probeNewMachine(
 ): Promise<string> {
   const access = { address: host, host, port, user, sudo: false, bastion: null, host_key: pinOf(key) };
   try {
-    const { stdout, stderr } = await execOnce(access, newMachineCommand, {
+    const { stdout, stderr } = await execOnce(access, inspectNewMachineCommand, {
       credentials,
       knownHosts: [],
       counters: newSshCounters(),

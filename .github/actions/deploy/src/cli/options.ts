@@ -17,7 +17,7 @@ function portNumber(value: string): number {
 }
 
 /** The options that several commands share, each as the list of arguments for `command.option`. */
-export const OPTION = {
+export const SHARED_OPTIONS = {
   generated: ['--generated <folder>', 'the compiled folder', 'generated'],
   cluster: ['--cluster <file>', 'the cluster file', 'cluster.yaml'],
   knownHosts: ['--known-hosts <file>', "the machines' host keys", KNOWN_HOSTS_FILE],
@@ -36,38 +36,38 @@ export const OPTION = {
 export const timeoutsOption = (example: string) =>
   ['--timeouts <limits>', `in seconds, instead of those of cluster.yaml: ${example}`] as const;
 
-export const ADDRESS_HELP = 'a cluster without cluster.yaml, by one of its FEs: ADDRESS, or ADDRESS:QUERY_PORT';
-export const USER_HELP = 'StarRocks user; the password is in the environment, or you are asked';
+export const ADDRESS_OPTION_HELP = 'a cluster without cluster.yaml, by one of its FEs: ADDRESS, or ADDRESS:QUERY_PORT';
+export const USER_OPTION_HELP = 'StarRocks user; the password is in the environment, or you are asked';
 
 /** Adds the options that name the files of a declared cluster, and the key for its machines. */
 export const withClusterOptions = (command: Command): Command =>
   command
-    .option(...OPTION.generated)
+    .option(...SHARED_OPTIONS.generated)
     .option('--cluster <file>', 'the cluster file that the folder must be fresh for', 'cluster.yaml')
-    .option(...OPTION.knownHosts)
-    .option(...OPTION.identity);
+    .option(...SHARED_OPTIONS.knownHosts)
+    .option(...SHARED_OPTIONS.identity);
 
 /** Adds the options of a cluster, and those that choose its machines and the form of the report. */
 export const withReportOptions = (command: Command): Command =>
   withClusterOptions(command)
-    .option(...OPTION.hosts)
-    .option(...OPTION.jsonReport)
+    .option(...SHARED_OPTIONS.hosts)
+    .option(...SHARED_OPTIONS.jsonReport)
     .option('--details', 'every step, machine and row, and not only one screen; a file or a pipe always gets them')
     .option('--wide', 'the same, with every column of SHOW FRONTENDS and SHOW BACKENDS');
 
 /** Adds the login options of a command that inspects a cluster without a cluster.yaml. */
-export const withLookOptions = (command: Command): Command =>
+export const withInspectionLoginOptions = (command: Command): Command =>
   command
     .option('--user <name>', 'StarRocks user; the password is in STARROCKS_PASSWORD, or you are asked', 'root')
     .option('--no-ssh', 'ask only StarRocks, and not the machines')
     .option('--ssh-user <name>', 'SSH user of the machines', 'root')
     .option('--ssh-port <number>', 'SSH port of the machines', portNumber, 22)
     .option('--known-hosts <file>', 'host keys, besides those in ~/.ssh/known_hosts', KNOWN_HOSTS_FILE)
-    .option(...OPTION.identity);
+    .option(...SHARED_OPTIONS.identity);
 
 /** Adds the login options that take effect only together with `--address`. */
 export const withAddressLoginOptions = (command: Command): Command =>
   command
-    .option('--user <name>', `${USER_HELP}; with --address`)
+    .option('--user <name>', `${USER_OPTION_HELP}; with --address`)
     .option('--ssh-user <name>', 'SSH user of the machines; with --address', 'root')
     .option('--ssh-port <number>', 'SSH port of the machines; with --address', portNumber, 22);

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { addressRangeText } from '../report/addresses.ts';
-import { hostsToPrepare, preparationLines, type SafeFixOnHost, safeFixesOn } from '../report/doctor-report.ts';
+import { hostsToPrepare, proposedFixLines, type SafeFixOnHost, safeFixesOn } from '../report/doctor-report.ts';
 import { newNote } from '../report/note.ts';
 import { noteOnScreen } from '../report/note-screen.ts';
-import type { Examination, ExaminedMachine, MachineExaminer } from '../run/examine.ts';
+import type { ExaminedMachine, MachineCheckResults, MachineExaminer } from '../run/examine.ts';
 import { askYesNo, canAsk } from './ask.ts';
 import { printNotice } from './output.ts';
 
 /** Returns the problems that `doctor --fix` can fix. Skips machines that another run has locked. */
-export const fixableProblems = ({ machines }: Examination): SafeFixOnHost[] =>
+export const fixableProblems = ({ machines }: MachineCheckResults): SafeFixOnHost[] =>
   machines.flatMap(({ host, machine, found }) => (machine.lock === null ? safeFixesOn(host.address, found) : []));
 
 type Preparer = Pick<MachineExaminer, 'look' | 'make'>;
@@ -21,15 +21,15 @@ type Preparer = Pick<MachineExaminer, 'look' | 'make'>;
  */
 export async function prepareMachines(
   examiner: Preparer,
-  seen: Examination,
+  seen: MachineCheckResults,
   { yes = false }: { readonly yes?: boolean },
-): Promise<Examination | null> {
+): Promise<MachineCheckResults | null> {
   const lacking = fixableProblems(seen);
   if (lacking.length === 0) return null;
   const hosts = hostsToPrepare(lacking);
   const machines = plural(hosts.length, 'machine');
   printNotice(`To prepare ${hosts.length === 1 ? hosts[0] : `${machines} (${addressRangeText(hosts)})`}:`);
-  for (const line of preparationLines(lacking)) printNotice(line);
+  for (const line of proposedFixLines(lacking)) printNotice(line);
   if (!yes && !canAsk()) printNotice('Nothing was changed: nobody can answer here. `--yes` agrees to these changes.');
   if (!yes && !(canAsk() && (await askYesNo(`Make these changes on ${machines}, as root?`)))) return null;
   printNotice('Working. Packages may take some minutes …');
@@ -68,7 +68,7 @@ async function prepareOne(
  */
 const PAUSES = [0, 3000, 10_000];
 
-async function examineUntilSettled(examiner: Preparer, done: ReadonlySet<string>): Promise<Examination> {
+async function examineUntilSettled(examiner: Preparer, done: ReadonlySet<string>): Promise<MachineCheckResults> {
   for (const pause of PAUSES.slice(0, -1)) {
     await sleep(pause);
     const seen = await examiner.look();

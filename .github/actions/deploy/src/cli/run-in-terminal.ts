@@ -11,7 +11,7 @@ import { runReason } from '../run/prepare-run.ts';
 import { trackProgress } from '../run/track-progress.ts';
 import { askLine, askYesNo, canAsk, hideDuringQuestions } from './ask.ts';
 import { askNewPassword, askStarRocksPassword } from './ask-password.ts';
-import { hostsInOption } from './cluster-access.ts';
+import { parseHostsOption } from './cluster-access.ts';
 import { loadUserKeys } from './user-keys.ts';
 
 /** Steps that a command adds to its run. */
@@ -171,7 +171,7 @@ export async function verbInputFromOptions(mode: Verb, options: TerminalOptions)
     credentials: await loadUserKeys(options.identity),
     password: null,
     token: null,
-    hosts: hostsInOption(options),
+    hosts: parseHostsOption(options),
     service: options.service ?? '',
     reason: options.reason ?? '',
     approved: '',

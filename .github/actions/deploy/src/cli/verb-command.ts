@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { VERBS, type Verb } from '../base/verbs.ts';
 import type { CommandDefinition } from './command.ts';
-import { nonEmptyValue, OPTION, timeoutsOption, withReportOptions } from './options.ts';
+import { nonEmptyValue, SHARED_OPTIONS, timeoutsOption, withReportOptions } from './options.ts';
 import { runInTerminal, type TerminalOptions } from './run-in-terminal.ts';
 
 type OwnParts = Pick<CommandDefinition, 'group'> & Partial<Pick<CommandDefinition, 'npmScript' | 'options' | 'run'>>;
@@ -31,8 +31,8 @@ export function verbCommand(verb: Verb, own: OwnParts): CommandDefinition {
 /** Adds the usual options of a verb that changes machines. */
 export const withChangeOptions = (command: Command): Command =>
   withReportOptions(command)
-    .option(...OPTION.dryRun)
-    .option(...OPTION.yes)
+    .option(...SHARED_OPTIONS.dryRun)
+    .option(...SHARED_OPTIONS.yes)
     .option('--check-writes', 'insert and load rows while nodes restart; count failures, and check that none is lost')
     .option(...timeoutsOption('lock=60,fe_ready=900'))
     .option(
@@ -40,4 +40,4 @@ export const withChangeOptions = (command: Command): Command =>
       'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …',
       nonEmptyValue,
     )
-    .option(...OPTION.reason);
+    .option(...SHARED_OPTIONS.reason);

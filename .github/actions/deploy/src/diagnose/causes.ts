@@ -1,4 +1,4 @@
-import { CLOCK_AGREES } from '../planner/conditions/clock.ts';
+import { CLOCK_MATCHES_FRONTENDS } from '../planner/conditions/clock.ts';
 import { type Condition, fixOf, fixText } from '../planner/conditions/condition.ts';
 import { META_DISK_HAS_SPACE, STORAGE_DISKS_HAVE_SPACE } from '../planner/conditions/disks.ts';
 import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../planner/conditions/docker.ts';
@@ -16,23 +16,23 @@ import {
   clusterIdMismatch,
   containerStopped,
   crashLoop,
-  exceptionInMethod,
-  failsCondition,
+  dockerErrorSymptom,
+  errMsgColumnSymptom,
+  failedConditionSymptom,
+  foreignClusterSymptom,
   fullDockerDisk,
   fullStorageDisk,
   illegalInstruction,
-  inDockerError,
-  inLog,
-  inLogWhileWaiting,
-  inRowError,
+  logLineSymptom,
   lostQuorum,
-  notListening,
-  onlyForKind,
   outOfMemory,
-  refusedByPeer,
-  rowsOfAnotherCluster,
+  portNotListeningSymptom,
+  refusedConnectionSymptom,
   type Symptom,
+  stackTraceSymptom,
+  symptomOnlyForNodeKind,
   takenPort,
+  waitingLogLineSymptom,
   wrongFeHost,
 } from './symptoms.ts';
 
@@ -73,7 +73,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   // --- the container cannot run at all
   {
     code: 'D_IMAGE',
-    recognise: anySymptom(inDockerError(NO_IMAGE), ({ node }) =>
+    recognise: anySymptom(dockerErrorSymptom(NO_IMAGE), ({ node }) =>
       node.machine?.images[node.service.image] === null && node.container === null
         ? `${node.service.image} is not on the machine, and there is no container`
         : null,
@@ -81,19 +81,19 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     cause: 'There is no container: the image could not be pulled, or no deploy has reached this machine yet.',
     todo: 'Deploy. If the pull fails, run `docker pull` for that image on the machine: the error shows whether the registry, the name or the login is wrong.',
   },
-  causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', inDockerError(NO_LIMITS)),
+  causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', dockerErrorSymptom(NO_LIMITS)),
   {
     code: 'D_NOT_STARTED',
     recognise: evidence =>
-      anySymptom(inDockerError(NO_IMAGE), inDockerError(NO_LIMITS))(evidence) === null
-        ? inDockerError(/\S/)(evidence)
+      anySymptom(dockerErrorSymptom(NO_IMAGE), dockerErrorSymptom(NO_LIMITS))(evidence) === null
+        ? dockerErrorSymptom(/\S/)(evidence)
         : null,
     cause: 'Docker could not start its container.',
     todo: 'Fix the error that Docker reports on that machine, then deploy.',
   },
   {
     code: 'D_OPEN_FILES',
-    recognise: onlyForKind('be', inLog(/File descriptor number is less than/)),
+    recognise: symptomOnlyForNodeKind('be', logLineSymptom(/File descriptor number is less than/)),
     cause: 'Its container may open fewer files than a BE demands.',
     todo: 'Raise `ulimits.nofile` in cluster.yaml to `min_file_descriptor_number` or more: 60000, unless `be_conf` sets it.',
   },
@@ -106,11 +106,11 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   causeFromCondition(
     HAS_AVX2,
     'D_NO_AVX2',
-    onlyForKind('be', anySymptom(failsCondition(HAS_AVX2), illegalInstruction)),
+    symptomOnlyForNodeKind('be', anySymptom(failedConditionSymptom(HAS_AVX2), illegalInstruction)),
   ),
   {
     code: 'D_OTHER_PROCESSOR',
-    recognise: inLog(/exec format error/i),
+    recognise: logLineSymptom(/exec format error/i),
     cause: 'Its image is for another kind of processor.',
     todo: 'Delete the container and its image on that machine (`docker rm -f`, `docker image rm -f`), then deploy.',
   },
@@ -119,9 +119,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     'D_PORT_TAKEN',
     anySymptom(
       takenPort,
-      inLog(/Fail to listen \S+:\d+/),
+      logLineSymptom(/Fail to listen \S+:\d+/),
       // `dint not start correctlr` is no typo of ours: StarRocks 4 spells it so.
-      inLog(
+      logLineSymptom(
         /is already in use\. will exit|Address already in use|BindException|(?:service|server) did not start correctly|server dint not start correctlr|Fail to start BackendService thrift server on port/i,
       ),
     ),
@@ -130,7 +130,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_PERMISSION',
     // Keep the pattern narrow: healthy logs have similar lines about users without a privilege, and from Hadoop
     // (`Permission denied: user=`).
-    recognise: inLog(
+    recognise: logLineSymptom(
       /Permission denied(?!: user=)|java\.nio\.file\.AccessDeniedException|\/(?:meta|storage|log|state)\b.*Operation not permitted|Operation not permitted, .*\/(?:meta|storage|log|state)\b/i,
     ),
     cause: 'The process may not write to one of its folders.',
@@ -139,19 +139,22 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   causeFromCondition(
     META_DISK_HAS_SPACE,
     'D_META_DISK',
-    onlyForKind(
+    symptomOnlyForNodeKind(
       'fe',
-      anySymptom(inLog(/No space left on device|meta dir.*less than/i), failsCondition(META_DISK_HAS_SPACE)),
+      anySymptom(
+        logLineSymptom(/No space left on device|meta dir.*less than/i),
+        failedConditionSymptom(META_DISK_HAS_SPACE),
+      ),
     ),
   ),
   causeFromCondition(
     STORAGE_DISKS_HAVE_SPACE,
     'D_STORAGE_DISK',
     // `Capaticy` is StarRocks' own spelling.
-    onlyForKind(
+    symptomOnlyForNodeKind(
       'be',
       anySymptom(
-        inLog(/No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i),
+        logLineSymptom(/No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i),
         fullStorageDisk,
       ),
     ),
@@ -159,7 +162,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   ),
   {
     code: 'D_STORAGE_UNWRITABLE',
-    recognise: onlyForKind('be', inLog(/read write test file failed/)),
+    recognise: symptomOnlyForNodeKind('be', logLineSymptom(/read write test file failed/)),
     cause: 'The BE cannot write to a storage folder: its disk is full, read-only or broken.',
     todo: 'Look at that disk with `df -h` and `dmesg` on the machine.',
   },
@@ -167,21 +170,21 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_CONF',
     recognise: anySymptom(
-      inLog(
+      logLineSymptom(
         /InvalidConfException|no such env variable|Non-existent environment variable|Invalid value of config|Failed to parse mem limit/i,
       ),
       // This line follows the one that names the key.
-      inLog(/error read config file/),
-      inLogWhileWaiting(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
+      logLineSymptom(/error read config file/),
+      waitingLogLineSymptom(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
     ),
     cause: 'The process does not understand a line of its conf.',
     todo: 'Correct `fe_conf` or `be_conf` in cluster.yaml.',
   },
   {
     code: 'D_JVM',
-    recognise: onlyForKind(
+    recognise: symptomOnlyForNodeKind(
       'fe',
-      inLog(/Unrecognized VM option|Could not create the Java Virtual Machine|OutOfMemoryError/),
+      logLineSymptom(/Unrecognized VM option|Could not create the Java Virtual Machine|OutOfMemoryError/),
     ),
     cause: 'The JVM does not start with these options, or its heap is too small.',
     todo: 'Correct `fe_java_options`, or give the FE more `fe_heap`.',
@@ -189,9 +192,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   // --- metadata and identity
   {
     code: 'D_DROPPED',
-    recognise: onlyForKind(
+    recognise: symptomOnlyForNodeKind(
       'fe',
-      inLog(
+      logLineSymptom(
         /current node is not added to the cluster, will exit|is no longer a member of the group|is removed\. will exit/i,
       ),
     ),
@@ -200,11 +203,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_META_PARTIAL',
-    recognise: onlyForKind(
+    recognise: symptomOnlyForNodeKind(
       'fe',
       anySymptom(
-        inLog(/bdb dir is empty|role file and version file must both exist|DatabaseNotFoundException.*_jeRepGroupDB/i),
-        inLogWhileWaiting(/NOT STARTED: .*(?:is incomplete|cannot be trusted)/),
+        logLineSymptom(
+          /bdb dir is empty|role file and version file must both exist|DatabaseNotFoundException.*_jeRepGroupDB/i,
+        ),
+        waitingLogLineSymptom(/NOT STARTED: .*(?:is incomplete|cannot be trusted)/),
       ),
     ),
     cause: 'Its metadata is incomplete: a join was interrupted, or files were lost.',
@@ -212,16 +217,18 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_NEWER_META',
-    recognise: onlyForKind('fe', inLog(/UNKNOWN Operation Type/)),
+    recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/UNKNOWN Operation Type/)),
     cause: 'A newer release wrote a journal entry that the release of this FE cannot read.',
     todo: 'Go back to the newer release. Or set `ignore_unknown_log_id: true` in `fe_conf`, deploy, and remove it once all FEs run.',
   },
   {
     code: 'D_META_UNREADABLE',
-    recognise: onlyForKind('fe', evidence =>
+    recognise: symptomOnlyForNodeKind('fe', evidence =>
       evidence.log.includes('UNKNOWN Operation Type')
         ? null
-        : inLog(/load meta block\b.*failed|failed to load journal type|fail to read journal entity/i)(evidence),
+        : logLineSymptom(/load meta block\b.*failed|failed to load journal type|fail to read journal entity/i)(
+            evidence,
+          ),
     ),
     cause: 'It cannot read its own metadata: a file is damaged, or another release wrote it.',
     todo: 'Go back to the release that it last ran. If a majority of the other FEs runs, you can instead stop this FE, move its metadata folder aside (never delete it) and deploy: it joins again.',
@@ -237,31 +244,31 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     recognise: evidence =>
       runsWithoutData(evidence.node)
         ? null
-        : anySymptom(inLogWhileWaiting(/NOT STARTED: .*Is its disk mounted\?/), emptyFolders)(evidence),
+        : anySymptom(waitingLogLineSymptom(/NOT STARTED: .*Is its disk mounted\?/), emptyFolders)(evidence),
     cause: 'It was part of this cluster, but a data folder of it is empty now.',
     todo: 'If a disk is not mounted, mount it and restart the container. If the data is lost for good, deploy: the node starts without that data where the other nodes have it, and otherwise the deploy says what to do.',
   },
   {
     code: 'D_ROLE_CONFLICT',
-    recognise: onlyForKind(
+    recognise: symptomOnlyForNodeKind(
       'fe',
-      inLog(/current node role is \S+ not match|role.*not match with frontend recorded role/i),
+      logLineSymptom(/current node role is \S+ not match|role.*not match with frontend recorded role/i),
     ),
     cause: 'Its metadata has another role than its row in SHOW FRONTENDS.',
     todo: 'Put the old role back into cluster.yaml, or change it there and deploy.',
   },
   {
     code: 'D_WRONG_MODE',
-    recognise: onlyForKind('fe', inLog(/The FQDN of the parsed address/i)),
+    recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/The FQDN of the parsed address/i)),
     cause: 'It was started with another host type (IP or FQDN) than the one in its metadata.',
     todo: 'Write its `host` in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.',
   },
   {
     code: 'D_SECOND_CLUSTER',
     recognise: anySymptom(
-      onlyForKind('fe', inRowError(/invalid parameter|invalid cluster id/i)),
-      onlyForKind('be', inRowError(/Out-dated epoch/i)),
-      rowsOfAnotherCluster,
+      symptomOnlyForNodeKind('fe', errMsgColumnSymptom(/invalid parameter|invalid cluster id/i)),
+      symptomOnlyForNodeKind('be', errMsgColumnSymptom(/Out-dated epoch/i)),
+      foreignClusterSymptom,
     ),
     cause:
       'Two clusters exist: an FE of this one was once started with empty metadata and no helper, and founded its own.',
@@ -270,9 +277,11 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_CLUSTER_ID',
     recognise: anySymptom(
-      inRowError(/Unmatched cluster id/i),
-      inLog(/Unmatched cluster id|cluster id is not equal with helper node|multiple cluster ids is not equal/i),
-      inLogWhileWaiting(/NOT STARTED: .*belongs to another cluster/),
+      errMsgColumnSymptom(/Unmatched cluster id/i),
+      logLineSymptom(
+        /Unmatched cluster id|cluster id is not equal with helper node|multiple cluster ids is not equal/i,
+      ),
+      waitingLogLineSymptom(/NOT STARTED: .*belongs to another cluster/),
       clusterIdMismatch,
     ),
     cause: 'Its data belongs to another cluster.',
@@ -281,8 +290,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_TOKEN',
     recognise: anySymptom(
-      inRowError(/Unmatched token/i),
-      inLog(/token is not equal with helper node|Unmatched run mode with helper node|Unmatched token/i),
+      errMsgColumnSymptom(/Unmatched token/i),
+      logLineSymptom(/token is not equal with helper node|Unmatched run mode with helper node|Unmatched token/i),
     ),
     cause: 'Its token differs from that of this cluster: its metadata or storage comes from another cluster.',
     todo: 'Move that folder aside by hand and deploy: it joins again.',
@@ -291,8 +300,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_ADDRESS',
     recognise: anySymptom(
-      inRowError(/FE saved address not match backend address|Unmatched backend ip|heartbeat with localhost ip/i),
-      inLog(
+      errMsgColumnSymptom(
+        /FE saved address not match backend address|Unmatched backend ip|heartbeat with localhost ip/i,
+      ),
+      logLineSymptom(
         /FE saved address not match backend address|Unmatched backend ip|invalid client host|priority_networks does not include the current IP address/i,
       ),
       addressMismatch,
@@ -302,19 +313,19 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_OLD_ADDRESS',
-    recognise: onlyForKind('fe', inLog(/Conflicting hostnames for replica id/)),
+    recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/Conflicting hostnames for replica id/)),
     cause: 'Its metadata is that of an FE with another address.',
     todo: 'If the machine has a new address, deploy: the FE joins again under that one, or the deploy says what to do if no other FE can lead.',
   },
   {
     code: 'D_NODE_TYPE',
-    recognise: inRowError(/Unmatched node type/i),
+    recognise: errMsgColumnSymptom(/Unmatched node type/i),
     cause: 'It is registered as a BE and runs as a compute node, or the other way round.',
     todo: 'Drop the row that was added by hand, and deploy: that registers the node as what it is.',
   },
   {
     code: 'D_FE_PORTS_DIFFER',
-    recognise: onlyForKind('fe', ({ v }) => {
+    recognise: symptomOnlyForNodeKind('fe', ({ v }) => {
       const ports = new Set(v.rows?.frontends.map(row => row.edit_log_port));
       return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
     }),
@@ -322,24 +333,27 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     todo: 'Set the FE ports in `defaults: ports:`, the same for all FEs.',
   },
   causeFromCondition(
-    CLOCK_AGREES,
+    CLOCK_MATCHES_FRONTENDS,
     'D_CLOCK',
-    anySymptom(inLog(/Clock delta.*exceeds/i), onlyForKind('fe', failsCondition(CLOCK_AGREES))),
+    anySymptom(
+      logLineSymptom(/Clock delta.*exceeds/i),
+      symptomOnlyForNodeKind('fe', failedConditionSymptom(CLOCK_MATCHES_FRONTENDS)),
+    ),
   ),
   causeFromCondition(
     REVERSE_LOOKUP_ANSWERS,
     'D_REVERSE_LOOKUP',
-    onlyForKind('fe', evidence =>
-      isContainerRunning(evidence.node) ? failsCondition(REVERSE_LOOKUP_ANSWERS)(evidence) : null,
+    symptomOnlyForNodeKind('fe', evidence =>
+      isContainerRunning(evidence.node) ? failedConditionSymptom(REVERSE_LOOKUP_ANSWERS)(evidence) : null,
     ),
   ),
   // --- a follower cannot be added
   {
     code: 'D_QUORUM_LOST',
-    recognise: onlyForKind(
+    recognise: symptomOnlyForNodeKind(
       'fe',
       anySymptom(lostQuorum, evidence =>
-        evidence.v.rows === null ? inLog(/InsufficientReplicasException/)(evidence) : null,
+        evidence.v.rows === null ? logLineSymptom(/InsufficientReplicasException/)(evidence) : null,
       ),
     ),
     cause: 'No majority of followers is up, so none of them opens its ports.',
@@ -347,7 +361,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_LOST_LEADERSHIP',
-    recognise: onlyForKind('fe', inLog(/transfer FE type from LEADER to \w+\. exit/)),
+    recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/transfer FE type from LEADER to \w+\. exit/)),
     cause: 'It lost the leadership. An FE exits then, and Docker restarts it.',
     todo: 'Look again in a minute. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.',
   },
@@ -355,14 +369,14 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_NO_ROUTE',
     recognise: evidence =>
-      evidence.node.answers === true ? inRowError(/No route to host|Connect timed out/)(evidence) : null,
+      evidence.node.answers === true ? errMsgColumnSymptom(/No route to host|Connect timed out/)(evidence) : null,
     cause: 'It answers on its machine, but the leader does not reach it.',
     todo: 'Run `npm run doctor`: the network may be cut, or the leader may know an old address for its name.',
   },
   {
     code: 'D_WAITS_TO_BE_ADDED',
     recognise: anySymptom(
-      inLogWhileWaiting(/current node is not added to the group\. please add it first|must register/i),
+      waitingLogLineSymptom(/current node is not added to the group\. please add it first|must register/i),
       ({ node, v }) =>
         node.row === null && v.rows !== null && isContainerRunning(node)
           ? 'it runs, but has no row in SHOW FRONTENDS or SHOW BACKENDS'
@@ -373,12 +387,14 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_WRONG_HELPER',
-    recognise: onlyForKind(
+    recognise: symptomOnlyForNodeKind(
       'fe',
       anySymptom(
-        inLog(/bad environment|helper (?:host|node).*not in local|Do not specify the helper node to FE itself/i),
-        exceptionInMethod('IllegalStateException', 'getClusterIdAndRoleOnStartup'),
-        inLogWhileWaiting(/failed to get fe node type from helper/i),
+        logLineSymptom(
+          /bad environment|helper (?:host|node).*not in local|Do not specify the helper node to FE itself/i,
+        ),
+        stackTraceSymptom('IllegalStateException', 'getClusterIdAndRoleOnStartup'),
+        waitingLogLineSymptom(/failed to get fe node type from helper/i),
       ),
     ),
     cause: 'Its helper is not an FE of this cluster, is down, or is missing from its own metadata.',
@@ -386,44 +402,47 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_LEADER_NOT_UP',
-    recognise: onlyForKind(
+    recognise: symptomOnlyForNodeKind(
       'fe',
-      inLogWhileWaiting(/waiting for an FE of the cluster, .*: (?!no other FE)|no FE of the cluster answered within/),
+      waitingLogLineSymptom(
+        /waiting for an FE of the cluster, .*: (?!no other FE)|no FE of the cluster answered within/,
+      ),
     ),
     cause: 'It waits for an FE to join, and none of the FEs that it knows is ready.',
     todo: 'Start one of those FEs first; `diagnose` shows why it is down.',
   },
   {
     code: 'D_LEADER_UNREACHABLE',
-    recognise: onlyForKind('fe', refusedByPeer),
+    recognise: symptomOnlyForNodeKind('fe', refusedConnectionSymptom),
     cause: 'The FE that it wants to join is not up yet.',
     todo: 'Start that FE first; `diagnose` shows why it is down.',
   },
   // --- a BE cannot register
   {
     code: 'D_WRONG_FE_HOST',
-    recognise: onlyForKind('be', wrongFeHost),
+    recognise: symptomOnlyForNodeKind('be', wrongFeHost),
     cause: 'FE_HOST or FE_QUERY_PORT in its starrocks-be.env names no FE of this cluster.',
     todo: 'Deploy: it puts the compiled file back; files on a machine are never edited by hand.',
   },
   {
     code: 'D_FE_NOT_READY',
-    recognise: onlyForKind(
+    recognise: symptomOnlyForNodeKind(
       'be',
-      inLogWhileWaiting(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
+      waitingLogLineSymptom(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
     ),
     cause: 'The BE waits for an FE to register it, and no FE answers.',
     todo: 'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
   },
   {
     code: 'D_STOPPING',
-    recognise: evidence => (isContainerRunning(evidence.node) ? inRowError(/is shutting down/)(evidence) : null),
+    recognise: evidence =>
+      isContainerRunning(evidence.node) ? errMsgColumnSymptom(/is shutting down/)(evidence) : null,
     cause: 'It has told the leader that it stops, and has not come back yet.',
     todo: 'Look again in a minute.',
   },
   {
     code: 'D_NOT_LISTENING',
-    recognise: notListening,
+    recognise: portNotListeningSymptom,
     cause: 'The container runs, but its process does not listen: it is starting, or it crashes again and again.',
     todo: 'Wait a minute; then read its log (`logs`).',
   },

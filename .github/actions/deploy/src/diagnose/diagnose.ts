@@ -14,13 +14,13 @@ import {
   SSH_FORWARDS_PORTS,
 } from '../planner/conditions/network.ts';
 import { type ClusterNode, type ClusterView, neverRan, readOnlyView } from '../planner/world/cluster-view.ts';
-import { rowEndpoint } from '../planner/world/rows.ts';
-import { type UndeclaredRow, undeclaredRows } from '../planner/world/strangers.ts';
+import { memberEndpoint } from '../planner/world/rows.ts';
+import { type UndeclaredMember, undeclaredMembers } from '../planner/world/strangers.ts';
 import type { Known, ObservedMachine, World } from '../planner/world/world.ts';
 import type { ProbeAnswer } from '../remote/machine/probe.ts';
 import { KNOWN_CAUSES } from './causes.ts';
 import type { Diagnosis } from './diagnosis.ts';
-import { evidenceOf, type NodeEvidence, unhealthyNodes } from './evidence.ts';
+import { collectNodeEvidence, type NodeEvidence, unhealthyNodes } from './evidence.ts';
 import { firstLogError } from './logs.ts';
 import { containerStopped, crashesOnItsOwn } from './symptoms.ts';
 
@@ -45,11 +45,11 @@ export function diagnoseCluster(
     host.maintenance ? [] : (diagnoseMachine(host, v, world.hosts[host.address]) ?? []),
   );
   const dark = new Set(machines.map(({ node }) => node));
-  const named = undeclaredRows(v).filter(({ code }) => code === 'E_RENAMED');
+  const named = undeclaredMembers(v).filter(({ code }) => code === 'E_RENAMED');
   const told = new Set(named.flatMap(({ nodes }) => nodes));
   const sick = unhealthyNodes(v)
     .filter(node => !dark.has(node.host.address) && !told.has(node))
-    .map(node => evidenceOf(v, node, answers));
+    .map(node => collectNodeEvidence(v, node, answers));
   const all = sick.flatMap(evidence => diagnoseNode(evidence, changes.get(evidence.node.key)));
   // While no FE leads, a follower that crashes on its own explains why the other nodes wait.
   const isExplained = v.rows === null && sick.some(one => crashesOnItsOwn(one) && isFollower(one.node));
@@ -57,10 +57,10 @@ export function diagnoseCluster(
   return [...machines, ...named.map(diagnoseRenamedRow), ...nodes, ...diagnoseBlockedRoutes(v, answers, nodes)];
 }
 
-const diagnoseRenamedRow = ({ row, nodes, message: cause, hint: todo }: UndeclaredRow): Diagnosis => ({
-  node: nodes.length === 1 ? (nodes[0]?.key ?? '') : rowEndpoint(row),
+const diagnoseRenamedRow = ({ row, nodes, message: cause, hint: todo }: UndeclaredMember): Diagnosis => ({
+  node: nodes.length === 1 ? (nodes[0]?.key ?? '') : memberEndpoint(row),
   code: 'D_RENAMED',
-  seen: `the row ${rowEndpoint(row)}, Alive=${row.alive}`,
+  seen: `the row ${memberEndpoint(row)}, Alive=${row.alive}`,
   cause,
   todo,
 });
@@ -115,10 +115,10 @@ const VAGUE: ReadonlySet<Diagnosis['code']> = new Set([
 ]);
 
 /** Returns the most likely cause from the last observation and the container's log; null if neither shows a sign. */
-export function causeInLog(v: ClusterView, node: ClusterNode, log: string): Diagnosis | null {
+export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string): Diagnosis | null {
   const logs = [{ name: `${node.service.name}/container.log`, text: log }];
   const answer: ProbeAnswer = { containers: {}, logs, reach: {}, machine: {} };
-  const found = diagnoseNode(evidenceOf(v, node, new Map([[node.host.address, answer]])));
+  const found = diagnoseNode(collectNodeEvidence(v, node, new Map([[node.host.address, answer]])));
   return found.find(({ code }) => !VAGUE.has(code)) ?? null;
 }
 

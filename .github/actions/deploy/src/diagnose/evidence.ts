@@ -33,7 +33,11 @@ export interface NodeEvidence {
   readonly routes: readonly (Route & { readonly found: ConnectResult })[];
 }
 
-export function evidenceOf(v: ClusterView, node: ClusterNode, answers: ReadonlyMap<string, ProbeAnswer>): NodeEvidence {
+export function collectNodeEvidence(
+  v: ClusterView,
+  node: ClusterNode,
+  answers: ReadonlyMap<string, ProbeAnswer>,
+): NodeEvidence {
   const answer = answers.get(node.host.address) ?? null;
   const lines = relevantLogs((answer?.logs ?? []).filter(log => log.name.startsWith(`${node.service.name}/`))).map(
     log =>
@@ -117,7 +121,7 @@ const LINES = 300;
 const WANTED_LINES = 2000;
 
 /** Questions for the verb `logs`: the last lines of the services on one machine. */
-export const logQuestions = (host: CompiledHost, service: ServiceName | null): ProbeQuestion[] =>
+export const logProbeQuestions = (host: CompiledHost, service: ServiceName | null): ProbeQuestion[] =>
   allServicesOf(host)
     .filter(one => service === null || one.name === service)
     .flatMap(one =>
@@ -128,7 +132,7 @@ export const logQuestions = (host: CompiledHost, service: ServiceName | null): P
  * Returns the probes to run on each machine in order to tell the causes apart. A connection is tested from the machine
  * that needs it.
  */
-export function diagnosisQuestions(desired: ClusterJson, world: World): Map<string, ProbeQuestion[]> {
+export function diagnosisProbeQuestions(desired: ClusterJson, world: World): Map<string, ProbeQuestion[]> {
   const v = readOnlyView(desired, world);
   const asked = new Map<string, ProbeQuestion[]>();
   const ask = (address: string, ...more: ProbeQuestion[]) => {

@@ -4,6 +4,7 @@ import type { Problem } from '../base/error.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
 import { MACHINE_CONDITIONS } from '../planner/conditions/all-conditions.ts';
 import {
+  blockingConditionProblems,
   type CheckLevel,
   type ConditionResult,
   evaluateCondition,
@@ -11,7 +12,6 @@ import {
   fixText,
   type MachineEvidence,
   type MachineTask,
-  refusalsOfResults,
 } from '../planner/conditions/condition.ts';
 import { type Route, routesBetweenNodes, routesFromTools } from '../planner/conditions/network.ts';
 import type { Wave } from '../planner/plan/plan.ts';
@@ -40,7 +40,7 @@ const hostNamesToResolve = ({ hosts }: MachineEvidence['fleet']['desired']): { r
 };
 
 /** Returns the questions that `runMachineChecks` needs answered besides a normal observation. */
-export const checkQuestions = (host: CompiledHost, fleet: MachineEvidence['fleet']): ProbeQuestion[] => [
+export const machineCheckProbeQuestions = (host: CompiledHost, fleet: MachineEvidence['fleet']): ProbeQuestion[] => [
   { kind: 'machine', address: host.address, folder: host.deploy_dir, ...hostNamesToResolve(fleet.desired) },
   ...routeQuestions([...routesBetweenNodes(fleet), ...routesFromTools(fleet)], host),
 ];
@@ -97,7 +97,7 @@ function reached(desired: ClusterJson, { hosts }: World): MachineEvidence[] {
  * without questions, because a start can only help. Where Prometheus starts or gets new targets, the machine tests its
  * routes to them. In a cluster with host names, every machine resolves these names.
  */
-export function preflightQuestions(
+export function preflightProbeQuestions(
   desired: ClusterJson,
   world: World,
   waves: readonly Pick<Wave, 'steps'>[],
@@ -134,7 +134,7 @@ function taskOf(steps: ReadonlySet<StepAction>, machine: ObservedMachine): Machi
 /**
  * Finds the problems that can cost data or time, before a deploy changes anything. The planner has already refused
  * those that a normal observation shows.
- * @param answers to `preflightQuestions`, by address; a missing answer neither stops nor warns
+ * @param answers to `preflightProbeQuestions`, by address; a missing answer neither stops nor warns
  */
 export function evaluatePreflight(
   { cluster: desired, files }: Compiled,
@@ -149,7 +149,7 @@ export function evaluatePreflight(
     if (answer === undefined) return [];
     const examined = { ...one, answer, files: files.get(address) ?? new Map() };
     const found = needed.flatMap(condition => evaluateCondition(condition, examined) ?? []);
-    const problems = refusalsOfResults(
+    const problems = blockingConditionProblems(
       address,
       found.filter(({ name }) => asked.has(name)),
     );

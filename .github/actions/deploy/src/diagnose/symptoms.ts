@@ -12,13 +12,13 @@ import { exitMayBeTransient, firstLogError, lastMatchingLine } from './logs.ts';
 /** Returns what was seen, or null if the symptom is absent. A healthy node must never show a symptom. */
 export type Symptom = (evidence: NodeEvidence) => string | null;
 
-export const inLog =
+export const logLineSymptom =
   (sign: RegExp): Symptom =>
   ({ log }) =>
     lastMatchingLine(log, sign);
 
 /** Searches only the log lines since the node's last wait ended, because every healthy join logs a short wait. */
-export const inLogWhileWaiting =
+export const waitingLogLineSymptom =
   (sign: RegExp): Symptom =>
   ({ waiting }) =>
     lastMatchingLine(waiting, sign);
@@ -26,13 +26,13 @@ export const inLogWhileWaiting =
 /**
  * Finds an exception with this method in its stack trace. Neither is enough alone: healthy starts log the method too.
  */
-export const exceptionInMethod =
+export const stackTraceSymptom =
   (exception: string, method: string): Symptom =>
   ({ log }) =>
     new RegExp(`^.*${exception}.*(?=(?:\\n\\s+at .*){1,5}\\.${method}\\()`, 'm').exec(log)?.[0].trim().slice(0, 300) ??
     null;
 
-export const inRowError =
+export const errMsgColumnSymptom =
   (sign: RegExp): Symptom =>
   ({ error }) =>
     sign.test(error) ? `ErrMsg: ${error}` : null;
@@ -42,7 +42,7 @@ export const anySymptom =
   evidence =>
     signs.map(sign => sign(evidence)).find(seen => seen !== null) ?? null;
 
-export const onlyForKind =
+export const symptomOnlyForNodeKind =
   (kind: 'fe' | 'be', sign: Symptom): Symptom =>
   evidence =>
     evidence.node.service.kind === kind ? sign(evidence) : null;
@@ -52,7 +52,7 @@ export const machineFact = ({ answer }: NodeEvidence, name: string): string => a
 export const containerStateOf = ({ answer, node }: NodeEvidence) => answer?.containers[node.service.name];
 
 /** Finds the engine's message about a container that it could not start. */
-export const inDockerError =
+export const dockerErrorSymptom =
   (sign: RegExp): Symptom =>
   evidence => {
     const error = containerStateOf(evidence)?.error ?? '';
@@ -60,7 +60,7 @@ export const inDockerError =
   };
 
 /** Turns a machine condition into a symptom, with the sentence that `doctor` and a deploy would show. */
-export const failsCondition =
+export const failedConditionSymptom =
   ({ wrong }: Pick<Condition, 'wrong'>): Symptom =>
   evidence => {
     const examined = machineEvidenceOf(evidence);
@@ -70,7 +70,9 @@ export const failsCondition =
 /** A disk with fewer free bytes than this may be the reason why a node is down. */
 const FULL = 1e9;
 
-export const fullStorageDisk = failsCondition({ wrong: examined => describeFullDisk(examined, 'storage', FULL) });
+export const fullStorageDisk = failedConditionSymptom({
+  wrong: examined => describeFullDisk(examined, 'storage', FULL),
+});
 
 export function fullDockerDisk(evidence: NodeEvidence): string | null {
   const free = Number(machineFact(evidence, 'docker_root_free_kib') || '?') * 1024;
@@ -147,7 +149,7 @@ const frontendsOf = ({ v }: NodeEvidence, id: string): number =>
  * Detects that SHOW FRONTENDS came from another cluster. An FE that founded its own cluster answers for that one, and
  * no FE contradicts it while the true leader is down. The data of all other nodes must then stay where it is.
  */
-export function rowsOfAnotherCluster(evidence: NodeEvidence): string | null {
+export function foreignClusterSymptom(evidence: NodeEvidence): string | null {
   const ids = clusterIds(evidence);
   if (ids === null) return null;
   const [ours, theirs] = [frontendsOf(evidence, ids.disk), frontendsOf(evidence, ids.rows)];
@@ -162,7 +164,7 @@ export function rowsOfAnotherCluster(evidence: NodeEvidence): string | null {
  */
 export function clusterIdMismatch(evidence: NodeEvidence): string | null {
   const ids = clusterIds(evidence);
-  return ids === null || rowsOfAnotherCluster(evidence) !== null
+  return ids === null || foreignClusterSymptom(evidence) !== null
     ? null
     : `cluster id ${ids.disk} on the disk, and ${ids.rows} in SHOW FRONTENDS`;
 }
@@ -210,14 +212,14 @@ export function wrongFeHost({ v, waiting }: NodeEvidence): string | null {
  * While there is no leader, finds a connection that a deployed FE refuses. FEs that are not deployed yet refuse
  * connections too, but no node waits for them.
  */
-export function refusedByPeer({ v, routes }: NodeEvidence): string | null {
+export function refusedConnectionSymptom({ v, routes }: NodeEvidence): string | null {
   if (v.rows !== null) return null;
   const deployed = new Set(v.frontends.filter(fe => fe.container !== null).map(fe => fe.host.address));
   const refused = routes.find(route => route.found === 'refused' && deployed.has(route.to));
   return refused === undefined ? null : `${refused.from} is refused by ${hostPort(refused.to, refused.port)}`;
 }
 
-export function notListening({ error, node, routes }: NodeEvidence): string | null {
+export function portNotListeningSymptom({ error, node, routes }: NodeEvidence): string | null {
   if (!isContainerRunning(node)) return null;
   const refused = routes.find(route => route.to === node.host.address && route.found === 'refused');
   if (refused !== undefined) return `${hostPort(refused.to, refused.port)} (${refused.name}) refuses ${refused.from}`;

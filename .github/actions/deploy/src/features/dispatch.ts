@@ -1,12 +1,12 @@
-import type { Env } from '../remote/github/client.ts';
+import type { ProcessEnvironment } from '../remote/github/client.ts';
 import type { RunReport } from '../report/run-report.ts';
-import type { OnProgress } from '../run/contract.ts';
+import type { ProgressCallback } from '../run/contract.ts';
 import { prepareRun, type RunInput } from '../run/prepare-run.ts';
 import { executeRun } from '../run/run.ts';
 import type { RunOptions } from '../run/run-state.ts';
 import { backUp } from './backup/back-up.ts';
 import { checkBackupStatus } from './backup/backup-status.ts';
-import { proveNewestBackup } from './backup/prove-backup.ts';
+import { testRestoreNewestBackup } from './backup/prove-backup.ts';
 import { type RestoreRequest, restore } from './backup/restore.ts';
 import { changePassword, type NewPassword } from './password/change-password.ts';
 
@@ -22,8 +22,8 @@ export interface VerbInput extends RunInput {
 }
 
 interface RunContext {
-  readonly env: Env;
-  readonly onProgress: OnProgress;
+  readonly env: ProcessEnvironment;
+  readonly onProgress: ProgressCallback;
   readonly signal: AbortSignal;
   readonly begins?: RunOptions['begins'];
 }
@@ -35,7 +35,7 @@ interface RunContext {
 export async function runVerb(input: VerbInput, { env, onProgress, signal, begins }: RunContext): Promise<RunReport> {
   switch (input.mode) {
     case 'backup':
-      return (input.prove === true ? proveNewestBackup : backUp)(input, env, onProgress, signal);
+      return (input.prove === true ? testRestoreNewestBackup : backUp)(input, env, onProgress, signal);
     case 'restore': {
       const { what = '', from = '', task = 'data' } = input;
       return restore(input, { what, from, task }, env, onProgress, signal);

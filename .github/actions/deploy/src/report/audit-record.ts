@@ -1,7 +1,7 @@
-import { visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { World } from '../planner/world/world.ts';
 import { interruptionText } from './interruption-text.ts';
-import { placedMessage, postponedNotes } from './note.ts';
+import { messageWithPlaces, postponedNotes } from './note.ts';
 import type { AuditRecord, RunReport } from './run-report.ts';
 
 export function auditRecord(report: RunReport, repository: string, before: World | null): AuditRecord {
@@ -22,7 +22,10 @@ export function auditRecord(report: RunReport, repository: string, before: World
     plan_digest: report.plan_digest,
     steps: report.steps.map(({ title, outcome, started, ended }) => ({ title, outcome, started, ended })),
     problems: report.problems.map(({ code, message }) => `${code}: ${message}`),
-    notes: [...report.dangers, ...postponedNotes(report.waiting).map(note => `Left for later: ${placedMessage(note)}`)],
+    notes: [
+      ...report.dangers,
+      ...postponedNotes(report.waiting).map(note => `Left for later: ${messageWithPlaces(note)}`),
+    ],
     ...(report.interruption === undefined ? {} : { interruption: report.interruption }),
     before: {
       frontends: rows?.frontends.map(row => row.raw) ?? [],
@@ -61,5 +64,5 @@ export function auditRecordText(run: AuditRecord & { readonly hosts: readonly st
     ...[...notes, ...problems].map(line => `  ${line}`),
     `  kept on ${hosts.join(', ')}`,
   ];
-  return lines.map(visibleText).join('\n');
+  return lines.map(escapeControlCharacters).join('\n');
 }

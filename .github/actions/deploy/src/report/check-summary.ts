@@ -1,7 +1,7 @@
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import type { FileDifference } from '#compiler/stale/difference.ts';
-import { shortenText, visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters, shortenText } from '../base/safe-text/visible.ts';
 import { codeFence, escapeMarkdown } from './markdown.ts';
 import { newNote } from './note.ts';
 import { noteAsListItem } from './note-markdown.ts';
@@ -19,7 +19,7 @@ export function checkAnnotations({ diagnostics, differences }: CheckOutcome, clu
     ({ severity: level, code, message, hint, file, line, endLine, column, endColumn }): Annotation => ({
       level,
       title: code,
-      message: shortenText(visibleText(`${message} ${hint}`), 4000),
+      message: shortenText(escapeControlCharacters(`${message} ${hint}`), 4000),
       file,
       startLine: line,
       endLine,
@@ -33,7 +33,7 @@ export function checkAnnotations({ diagnostics, differences }: CheckOutcome, clu
     {
       level: 'error',
       title: 'E_STALE_GENERATED',
-      message: visibleText(
+      message: escapeControlCharacters(
         `generated/ does not match this file: ${abbreviateList(names, 5)}. Run \`npm run compile\` and commit it.`,
       ),
       file: clusterFile,

@@ -8,12 +8,12 @@ import type { NodeState } from './machine-table.ts';
 export interface ClusterMembers
   extends Pick<ClusterSurvey, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'> {
   /** Nodes that did not answer in time, and that no leader shows dead. They are `alive` only if a leader says so. */
-  readonly silent?: ReadonlySet<MemberRow>;
+  readonly silent?: ReadonlySet<ClusterMemberRow>;
 }
 
-export type MemberRow = FrontendRow | BackendRow;
+export type ClusterMemberRow = FrontendRow | BackendRow;
 
-export function memberState(row: MemberRow, { silent }: Pick<ClusterMembers, 'silent'>): NodeState {
+export function memberState(row: ClusterMemberRow, { silent }: Pick<ClusterMembers, 'silent'>): NodeState {
   if (silent?.has(row) === true) return row.alive ? 'slow' : 'unknown';
   return row.alive ? 'up' : 'down';
 }

@@ -1,6 +1,6 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { groupBy } from '../base/group-by.ts';
-import { visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { MachineCheck } from '../diagnose/machine-checks.ts';
 import {
   type CheckLevel,
@@ -29,7 +29,7 @@ const LEVEL_LABELS: Record<CheckLevel, string> = {
 };
 
 const checkLine = (level: CheckLevel, hosts: readonly string[], what: string): string =>
-  visibleText(`${LEVEL_LABELS[level]} ${hosts.join(', ')}  ${what}`);
+  escapeControlCharacters(`${LEVEL_LABELS[level]} ${hosts.join(', ')}  ${what}`);
 
 /** Counts the passed checks of each machine. A list of them would hide the failed ones. */
 export function passedCheckLines(all: readonly MachineCheck[]): string[] {
@@ -71,13 +71,13 @@ export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
     const { changes = [], mend } = one;
     if (mend === '') return [head];
     if (changes.some(({ kind }) => kind !== 'setting') || changes.length === 0)
-      return [head, `          ${visibleText(mend)}`];
+      return [head, `          ${escapeControlCharacters(mend)}`];
     settings.set(hosts.join(', '), [...(settings.get(hosts.join(', ')) ?? []), ...changes]);
     return [head];
   });
   const blocks = [...settings].flatMap(([hosts, changes]) => [
     `        ${hosts}  all these settings at once:`,
-    ...shellCommandOfChanges(changes).split('\n').map(visibleText),
+    ...shellCommandOfChanges(changes).split('\n').map(escapeControlCharacters),
   ]);
   return [...found, ...blocks];
 }
@@ -150,7 +150,7 @@ export const safeFixesOn = (host: string, all: readonly ConditionResult[]): Safe
   all.flatMap(found => (found.changes === undefined ? [] : [{ host, found: { ...found, changes: found.changes } }]));
 
 /** Lists the changes that the user is asked to confirm. A change names its machines unless it is for all of them. */
-export function preparationLines(all: readonly SafeFixOnHost[]): string[] {
+export function proposedFixLines(all: readonly SafeFixOnHost[]): string[] {
   const machines = addressRangeText(hostsToPrepare(all));
   const lines = new Map<string, string[]>();
   const settings = new Map<string, string[]>();

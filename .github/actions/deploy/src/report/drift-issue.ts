@@ -11,7 +11,7 @@ import {
   NO_SECTION,
   type PageSection,
   runLink,
-  wholeSection,
+  uncuttableSection,
 } from './markdown.ts';
 import { colonPrefix, deviationNote, type Note, problemNote } from './note.ts';
 import type { RunReport } from './run-report.ts';
@@ -105,7 +105,7 @@ export function driftIssue(
   const since = Object.fromEntries(all.map(drift => [driftKey(drift), seen[driftKey(drift)] ?? now]));
   const gone = Object.keys(seen).filter(one => since[one] === undefined);
   const sections = [
-    wholeSection(0, [driftIssueMarker(report.cluster), escapeMarkdown(runVerdict(report)), '']),
+    uncuttableSection(0, [driftIssueMarker(report.cluster), escapeMarkdown(runVerdict(report)), '']),
     {
       rank: 3,
       lines: 'differences',
@@ -125,8 +125,8 @@ export function driftIssue(
       ...gone.slice(0, MAX_GONE_LINES).map(one => `- ~~${escapeMarkdown(one)}~~`),
       ...(gone.length > MAX_GONE_LINES ? [`- and ${gone.length - MAX_GONE_LINES} more`] : []),
     ]),
-    wholeSection(2, report.advice.length === 0 ? [] : [...report.advice.map(escapeMarkdown), '']),
-    wholeSection(1, [
+    uncuttableSection(2, report.advice.length === 0 ? [] : [...report.advice.map(escapeMarkdown), '']),
+    uncuttableSection(1, [
       report.steps.length > 0 ? DEPLOY_HINT : 'A deploy alone fixes none of this.',
       'Each check updates this issue, and closes it when nothing differs.',
       '',

@@ -1,5 +1,5 @@
 import { shortIpv6 } from '#compiler/contract/address.ts';
-import { visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { TimelineBar } from '../planner/plan/timeline.ts';
 import { stepTitle } from '../planner/world/step.ts';
 import { PAGE_WIDTH, padToWidth, textWidth } from './terminal-text.ts';
@@ -58,7 +58,7 @@ export function ganttDrawing(bars: readonly TimelineBar[]): string[] | null {
 export function timelineLines(all: readonly TimelineBar[]): string[] {
   if (!isDrawable(all)) return [];
   const end = Math.max(...all.map(bar => bar.to));
-  const names = all.map(bar => visibleText(`${bar.host ?? 'the cluster'} ${bar.service ?? ''}`.trimEnd()));
+  const names = all.map(bar => escapeControlCharacters(`${bar.host ?? 'the cluster'} ${bar.service ?? ''}`.trimEnd()));
   const times = all.map(bar => `${clockText(bar.from)}–${clockText(bar.to)} ${bar.action}`);
   const longest = Math.max(...names.map(textWidth));
   const columns = Math.max(10, PAGE_WIDTH - longest - Math.max(...times.map(textWidth)) - 4);

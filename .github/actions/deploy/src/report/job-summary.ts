@@ -16,13 +16,13 @@ import {
   NO_SECTION,
   type PageSection,
   runLink,
-  wholeSection,
+  uncuttableSection,
 } from './markdown.ts';
 import { healthColumns } from './node-table.ts';
 import { deviationNote, diagnosisNote, mergeNotes, type Note, problemNote } from './note.ts';
-import { noteAsListItem, noteAsParagraphs, postponedBox } from './note-markdown.ts';
+import { noteAsListItem, noteAsParagraphs, postponedChangesBox } from './note-markdown.ts';
 import { phaseTable } from './phases.ts';
-import { rowChangesTable } from './row-changes.ts';
+import { memberChangesTable } from './row-changes.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import {
   failureTitle,
@@ -40,29 +40,29 @@ import {
 export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string {
   const bad = isFailedOutcome(report.outcome);
   const sections = [
-    wholeSection(0, [
+    uncuttableSection(0, [
       `## ${headingEmoji(report)} ${escapeMarkdown(bad ? failureTitle(report) : runVerdict(report))}`,
       '',
     ]),
-    wholeSection(
+    uncuttableSection(
       0,
       report.why === null
         ? []
         : [`By ${escapeMarkdown(report.actor ?? 'somebody')}: ${escapeMarkdown(report.why)}`, ''],
     ),
     ...(bad ? failureSections(report) : []),
-    wholeSection(
+    uncuttableSection(
       1,
       report.interruption === undefined ? [] : [escapeMarkdown(interruptionText(report.interruption)), ''],
     ),
-    postponedBox(2, report.waiting),
+    postponedChangesBox(2, report.waiting),
     alertBox('WARNING', 3, report.dangers),
     ...(bad
       ? []
       : [problemsSection(report.problems), diagnosesSection(report.diagnoses), findingsSection(report.findings)]),
     phaseTable(report.waves, report.steps),
     ...(bad ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))] : []),
-    rowChangesTable(report.rows),
+    memberChangesTable(report.rows),
     hostsSection(report),
     stepsSection(report),
     nodeRowsSection('SHOW FRONTENDS', 7, report.frontends, bad),
@@ -70,11 +70,11 @@ export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string
     nodeRowsSection('SHOW COMPUTE NODES', 8, report.compute_nodes ?? [], bad),
     nodeRowsSection('For clients', 8, report.proxies ?? [], bad),
     nodeRowsSection('Monitoring', 8, report.tools ?? [], bad),
-    wholeSection(
+    uncuttableSection(
       6,
       report.advice.flatMap(one => [escapeMarkdown(one), '']),
     ),
-    wholeSection(1, footer(report)),
+    uncuttableSection(1, footer(report)),
   ];
   return markdownPage(sections, limit, 'the log of this step has all');
 }

@@ -8,10 +8,10 @@ import { type BackendRow, type FrontendRow, type Known, unknown, type World } fr
 import { tabletHealthOf } from '../remote/starrocks/replicas.ts';
 import type { LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import {
+  type ClusterMemberRow,
   type ClusterMembers,
   hostsByRelease,
   type MachineMembers,
-  type MemberRow,
   memberState,
   membersByMachine,
 } from './cluster-members.ts';
@@ -60,7 +60,8 @@ function countNodes(kind: NodeCount['kind'], rows: readonly BackendRow[], seen: 
  * Whether the leader shows the node alive. Checks `raw` too, because this program sets `alive` to false for an FE that
  * did not confirm the leader in time.
  */
-const isAliveForLeader = (row: MemberRow | null): boolean => row !== null && (row.alive || row.raw['Alive'] === 'true');
+const isAliveForLeader = (row: ClusterMemberRow | null): boolean =>
+  row !== null && (row.alive || row.raw['Alive'] === 'true');
 
 /** Whether the node has been deployed, and its row or its own answer shows if it runs. */
 const hasKnownState = (node: ClusterNode): boolean => !neverRan(node) && (node.row !== null || node.answers !== null);
@@ -75,8 +76,8 @@ export function declaredMachineStates(
   // Show a removed node only while the cluster may still list it. Its machine may run again after it was dropped.
   const isMember = (node: ClusterNode): boolean => v.rows === null || node.row !== null;
   const isLate = (node: ClusterNode): boolean => isTimedOutAnswer(world.answers[node.key]);
-  const silent = new Set<MemberRow>();
-  const asItAnswers = <R extends MemberRow>(node: ClusterNode, row: R): R => {
+  const silent = new Set<ClusterMemberRow>();
+  const asItAnswers = <R extends ClusterMemberRow>(node: ClusterNode, row: R): R => {
     const shown = { ...row, alive: node.answers ?? isAliveForLeader(node.row) };
     if (node.row === null ? node.answers === null : shown.alive && isLate(node)) silent.add(shown);
     return shown;

@@ -1,5 +1,5 @@
 import { groupBy } from '../base/group-by.ts';
-import { visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { addressRanges } from './addresses.ts';
 import { padToWidth, type TextStyle, textWidth, truncateToWidth, wrapText } from './terminal-text.ts';
 
@@ -101,12 +101,12 @@ function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {
   const used = group.flatMap(({ disk_percent }) => disk_percent ?? []);
   const percent = used.length === 0 ? '' : `${Math.floor(Math.max(...used))} %`;
   return [
-    truncateToWidth(visibleText(addressesText(group.map(({ address }) => address))), LONGEST_NAME),
+    truncateToWidth(escapeControlCharacters(addressesText(group.map(({ address }) => address))), LONGEST_NAME),
     fe ?? '',
     nodeCounts(group[0]).map(countText).join(' + '),
     releases.join(' ') || '?',
     percent,
-    visibleText(if_it_fails.why),
+    escapeControlCharacters(if_it_fails.why),
   ];
 }
 

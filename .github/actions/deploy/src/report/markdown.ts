@@ -1,4 +1,4 @@
-import { shortenText, visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters, shortenText } from '../base/safe-text/visible.ts';
 
 /** A longer text is cut. The JSON report has it in full. */
 const MAX_TEXT_LENGTH = 2000;
@@ -9,7 +9,7 @@ const MAX_TEXT_LENGTH = 2000;
  */
 export function escapeMarkdown(text: string): string {
   return (
-    visibleText(shortenText(text, MAX_TEXT_LENGTH))
+    escapeControlCharacters(shortenText(text, MAX_TEXT_LENGTH))
       .replace(/[&<>`|*_~[\]#\\]|:(?=\/\/)|(?<=www)\./gi, character => `&#${character.charCodeAt(0)};`)
       // GitHub decodes entities before it looks for mentions and emoji (`:a:` in `fd00::a:1`), so only a comment
       // prevents them.
@@ -29,7 +29,7 @@ export function runLink(run: string): string {
 /** Returns log lines in a fence that none of them can close; [] for no lines. */
 export function codeFence(lines: readonly string[], language = ''): string[] {
   if (lines.length === 0) return [];
-  const shown = lines.map(line => visibleText(shortenText(line, MAX_TEXT_LENGTH)));
+  const shown = lines.map(line => escapeControlCharacters(shortenText(line, MAX_TEXT_LENGTH)));
   const ticks = Math.max(2, ...shown.flatMap(line => [...line.matchAll(/`+/g)].map(([run]) => run.length)));
   const fence = '`'.repeat(ticks + 1);
   return ['', `${fence}${language}`, ...shown, fence];
@@ -56,7 +56,7 @@ export interface PageSection {
 }
 
 /** Returns a section that is kept whole, or not at all. */
-export const wholeSection = (rank: number, before: readonly string[]): PageSection => ({
+export const uncuttableSection = (rank: number, before: readonly string[]): PageSection => ({
   rank,
   lines: '',
   before,
@@ -64,7 +64,7 @@ export const wholeSection = (rank: number, before: readonly string[]): PageSecti
   after: [],
 });
 
-export const NO_SECTION = wholeSection(0, []);
+export const NO_SECTION = uncuttableSection(0, []);
 
 /** Returns sentences in one of GitHub's coloured boxes. */
 export function alertBox(kind: 'CAUTION' | 'WARNING', rank: number, all: readonly string[]): PageSection {

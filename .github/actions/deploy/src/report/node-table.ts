@@ -3,7 +3,7 @@ import { mysqlTable, tableWidth, truncateToWidth } from './terminal-text.ts';
 type Row = Readonly<Record<string, string>>;
 
 /** How much of SHOW FRONTENDS and SHOW BACKENDS fits. */
-export interface TableRoom {
+export interface TableWidthLimit {
   /** Width of the terminal in characters; infinite for a file. */
   readonly columns: number;
   /** Show all columns of StarRocks, even if they do not fit. */
@@ -11,7 +11,7 @@ export interface TableRoom {
 }
 
 /** Shows every column at full width, for reports that go into files. */
-export const UNLIMITED_ROOM: TableRoom = { columns: Number.POSITIVE_INFINITY, wide: true };
+export const UNLIMITED_TABLE_WIDTH: TableWidthLimit = { columns: Number.POSITIVE_INFINITY, wide: true };
 
 /** StarRocks' names, the most important first: a narrow terminal drops the last ones. */
 const PREFERRED_COLUMNS = {
@@ -34,7 +34,7 @@ const longestCell = (columns: number): number => Math.min(60, Math.max(20, colum
 export function nodeTable(
   kind: keyof typeof PREFERRED_COLUMNS,
   rows: readonly Row[],
-  { columns, wide }: TableRoom,
+  { columns, wide }: TableWidthLimit,
 ): string {
   const names = [...new Set(rows.flatMap(row => Object.keys(row)))];
   if (wide || !names.includes('IP')) return mysqlTable(rows);

@@ -1,17 +1,17 @@
 import type { Problem } from '../base/error.ts';
-import { visibleText } from '../base/safe-text/visible.ts';
-import { colonPrefix, type Note, placesText, problemNote } from './note.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
+import { colonPrefix, type Note, notePlacesText, problemNote } from './note.ts';
 import { type ColourMode, SEVERITY_STYLES, styledText } from './terminal-text.ts';
 
 /** Renders a note in full for a log or a terminal: places, code and message, then the detail and the hint. */
 export function noteInLog(note: Note, colour: ColourMode): string {
   const { severity, step, kind, code, message, detail, hint } = note;
   const label = code ?? (kind === null ? severity : `${kind}:`);
-  const where = visibleText(colonPrefix(placesText(note), step));
+  const where = escapeControlCharacters(colonPrefix(notePlacesText(note), step));
   return [
-    `${where}${styledText(colour, SEVERITY_STYLES[severity], visibleText(label))} ${visibleText(message)}`,
-    ...detail.map(line => `    | ${visibleText(line)}`),
-    ...(hint === '' ? [] : [`    ${visibleText(hint)}`]),
+    `${where}${styledText(colour, SEVERITY_STYLES[severity], escapeControlCharacters(label))} ${escapeControlCharacters(message)}`,
+    ...detail.map(line => `    | ${escapeControlCharacters(line)}`),
+    ...(hint === '' ? [] : [`    ${escapeControlCharacters(hint)}`]),
   ].join('\n');
 }
 

@@ -1,6 +1,6 @@
 import type { Problem } from '../base/error.ts';
 import { codeFence, escapeMarkdown, NO_SECTION, type PageSection } from './markdown.ts';
-import { colonPrefix, type Note, placesText, postponedNotes } from './note.ts';
+import { colonPrefix, type Note, notePlacesText, postponedNotes } from './note.ts';
 
 /** Renders a note as an item of a list, with its detail below it. */
 export const noteAsListItem = (note: Note): string =>
@@ -11,7 +11,7 @@ export const noteInBox = (note: Note): string => `> ${oneLine({ ...note, step: n
 
 function oneLine(note: Note): string {
   const { step, kind, code, message, hint } = note;
-  const text = `${escapeMarkdown(colonPrefix(placesText(note), step, kind))}${escapeMarkdown(message)} ${escapeMarkdown(hint)}`;
+  const text = `${escapeMarkdown(colonPrefix(notePlacesText(note), step, kind))}${escapeMarkdown(message)} ${escapeMarkdown(hint)}`;
   return code === null ? text : `\`${code}\` ${text}`;
 }
 
@@ -22,7 +22,7 @@ function oneLine(note: Note): string {
 export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] {
   const { places, step, kind, code, message } = note;
   const doing = step?.replace(` on ${places[0]}`, '') ?? null;
-  const where = [placesText(note), doing].filter(part => part !== null).join(', ') || 'The cluster';
+  const where = [notePlacesText(note), doing].filter(part => part !== null).join(', ') || 'The cluster';
   return [
     `**${escapeMarkdown(where)}:** ${escapeMarkdown(`${colonPrefix(kind)}${message}`)}${code === null ? '' : ` \`${code}\``}`,
     ...(cause === undefined
@@ -33,7 +33,7 @@ export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] 
 }
 
 /** Returns the box with the changes that a deploy leaves for a later run. Their details follow below it. */
-export function postponedBox(rank: number, waiting: readonly Problem[] | undefined): PageSection {
+export function postponedChangesBox(rank: number, waiting: readonly Problem[] | undefined): PageSection {
   const notes = postponedNotes(waiting);
   if (notes.length === 0) return NO_SECTION;
   const detail = notes.flatMap(note => codeFence(note.detail));

@@ -1,8 +1,8 @@
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
-import { visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { shortenProblemDetail, withoutLogPrefix } from '../diagnose/logs.ts';
-import { type Note, placedMessage } from './note.ts';
+import { messageWithPlaces, type Note } from './note.ts';
 import {
   type ColourMode,
   firstLines,
@@ -25,7 +25,7 @@ const ONE_DETAIL_LINES = 3;
 export function noteOnScreen(note: Note, colour: ColourMode, messageLines = Number.POSITIVE_INFINITY): string[] {
   const { severity, code, detail, hint, command } = note;
   const mark = styledText(colour, SEVERITY_STYLES[severity], MARKS[severity]);
-  const text = `${placedMessage(note)}${code === null ? '' : ` ${code}`}`;
+  const text = `${messageWithPlaces(note)}${code === null ? '' : ` ${code}`}`;
   const [head = '', ...rest] = firstLines(messageLines, wrapText(text, 2));
   const explanation = [...detailLines(detail), ...(hint === '' ? [] : wrapText(hint, 2))];
   return [
@@ -33,7 +33,7 @@ export function noteOnScreen(note: Note, colour: ColourMode, messageLines = Numb
     ...rest,
     ...explanation.map(line => styledText(colour, 'dim', line)),
     // A command stays on one line, so that it can be copied.
-    ...(command === '' ? [] : [`  ${visibleText(command)}`]),
+    ...(command === '' ? [] : [`  ${escapeControlCharacters(command)}`]),
   ];
 }
 

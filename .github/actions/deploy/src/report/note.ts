@@ -57,7 +57,7 @@ export const deviationNote = ({ severity, node, kind, expected, found, hint }: D
 
 /** Returns the problems with one note for all machines that have the same. */
 export const mergedProblemNotes = (problems: readonly Problem[]): Note[] =>
-  mergeNotes(problems.map(problemNote)).map(withoutRepeatedPlace);
+  mergeNotes(problems.map(problemNote)).map(withoutPlaceNamedInMessage);
 
 /** Returns the changes that a deploy leaves for a later run, with one note for all machines that wait for the same. */
 export const postponedNotes = (waiting: readonly Problem[] = []): Note[] =>
@@ -81,17 +81,18 @@ export function mergeNotes(notes: readonly Note[], distinguish: (note: Note) => 
 }
 
 /** If the message already names the first place, the others move to its end: `… The same on 10.0.0.12–13.` */
-export function withoutRepeatedPlace(note: Note): Note {
+export function withoutPlaceNamedInMessage(note: Note): Note {
   const [first, ...others] = note.places;
   if (first === undefined || indexOfAddress(note.message, first) < 0) return note;
   return { ...note, places: [], message: withOtherHosts(note.message, others) };
 }
 
 /** Returns the places as `10.0.0.11–13`; null if there are none. */
-export const placesText = ({ places }: Note): string | null => (places.length === 0 ? null : addressRangeText(places));
+export const notePlacesText = ({ places }: Note): string | null =>
+  places.length === 0 ? null : addressRangeText(places);
 
 /** Returns the message behind its places: `10.0.0.11–13: The disk is full.` */
-export const placedMessage = (note: Note): string => `${colonPrefix(placesText(note))}${note.message}`;
+export const messageWithPlaces = (note: Note): string => `${colonPrefix(notePlacesText(note))}${note.message}`;
 
 /** Returns the parts that are not null, each with a colon behind it: `10.0.0.11: observe: `. */
 export const colonPrefix = (...parts: readonly (string | null)[]): string =>

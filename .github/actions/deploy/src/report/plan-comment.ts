@@ -2,7 +2,7 @@ import { plural } from '#compiler/diagnostics/wording.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { FileChange } from '../planner/review/file-changes.ts';
-import type { HostRow } from '../planner/review/host-rows.ts';
+import type { HostTableRow } from '../planner/review/host-rows.ts';
 import type { Review, ReviewedWave } from '../planner/review/review.ts';
 import type { DeploySettingChange } from '../planner/review/setting-changes.ts';
 import { addressCell, addressRangeText } from './addresses.ts';
@@ -18,16 +18,16 @@ import {
   markdownRow,
   NO_SECTION,
   type PageSection,
-  wholeSection,
+  uncuttableSection,
 } from './markdown.ts';
 import { mergedProblemNotes, problemNote } from './note.ts';
-import { noteInBox, postponedBox } from './note-markdown.ts';
+import { noteInBox, postponedChangesBox } from './note-markdown.ts';
 import { phaseTable, plannedStep } from './phases.ts';
-import { rowChangesTable } from './row-changes.ts';
+import { memberChangesTable } from './row-changes.ts';
 
 export const planCommentMarker = (cluster: string): string => hiddenMarker('plan', cluster);
 
-export interface CommentContext {
+export interface PlanCommentContext {
   /** Compared commits, 40 hex digits each; `commit` is '' for one that is not made yet. */
   readonly commit: string;
   readonly base: string;
@@ -40,13 +40,13 @@ export interface CommentContext {
  * replicas that remain.
  * @param limit in bytes; GitHub counts characters, which are never more
  */
-export function planComment(review: Review, context: CommentContext, limit = GITHUB_TEXT_LIMIT): string {
+export function planComment(review: Review, context: PlanCommentContext, limit = GITHUB_TEXT_LIMIT): string {
   const warnings = context.warnings ?? [];
   if (review.nothing && warnings.length === 0) {
     return [planCommentMarker(review.cluster), `✅ **${headingText(review)}** ${forCommit(context)}`, ''].join('\n');
   }
   const sections = [
-    wholeSection(0, [
+    uncuttableSection(0, [
       planCommentMarker(review.cluster),
       `## ${headingEmoji(review)} ${headingText(review)}`,
       '',
@@ -55,12 +55,12 @@ export function planComment(review: Review, context: CommentContext, limit = GIT
     ]),
     alertBox('CAUTION', 1, warnings),
     refusalBox(review.problems),
-    postponedBox(1, review.waiting),
+    postponedChangesBox(1, review.waiting),
     alertBox('WARNING', 2, review.dangers),
     phasesSection(review.waves),
     machinesSection(review.hosts),
     settingsSection(review.settings),
-    rowChangesTable(review.rows),
+    memberChangesTable(review.rows),
     drawingSection(
       clusterDrawing(review.hosts),
       'Drawing of the cluster',
@@ -68,7 +68,7 @@ export function planComment(review: Review, context: CommentContext, limit = GIT
     ),
     drawingSection(ganttDrawing(review.timeline), 'Expected time', ''),
     diffsSection(review.changes),
-    wholeSection(1, [footer(review), '']),
+    uncuttableSection(1, [footer(review), '']),
   ];
   return markdownPage(
     sections,
@@ -121,7 +121,7 @@ function refusalBox(all: readonly Problem[]): PageSection {
   };
 }
 
-const CHANGE_LABELS: Record<HostRow['change'], string> = {
+const CHANGE_LABELS: Record<HostTableRow['change'], string> = {
   new: '🟢&nbsp;new',
   changed: '🟡&nbsp;changes',
   unchanged: '',
@@ -130,7 +130,7 @@ const CHANGE_LABELS: Record<HostRow['change'], string> = {
 };
 
 /** Equal machines share a row, and unchanged ones are only counted. */
-function machinesSection(all: readonly HostRow[]): PageSection {
+function machinesSection(all: readonly HostTableRow[]): PageSection {
   const touched = all.filter(host => host.change !== 'unchanged');
   const rest = all.length - touched.length;
   if (touched.length === 0) return NO_SECTION;
@@ -216,11 +216,11 @@ function foldedDiff({ path, hosts, diff }: FileChange): string {
   ].join('\n');
 }
 
-const forCommit = ({ commit }: Pick<CommentContext, 'commit'>): string =>
+const forCommit = ({ commit }: Pick<PlanCommentContext, 'commit'>): string =>
   `<sub>For commit ${escapeMarkdown(commit.slice(0, 12))}.</sub>`;
 
 /** A newer commit may have another plan, so the comment names its commits at the top. */
-const comparedCommits = ({ commit, base }: CommentContext): string =>
+const comparedCommits = ({ commit, base }: PlanCommentContext): string =>
   `<sub>${commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`} with ${escapeMarkdown(base.slice(0, 12) || 'nothing')}.</sub>`;
 
 const footer = ({ digest }: Review): string =>
@@ -232,7 +232,7 @@ const MAX_DRAWN_MACHINES = 50;
 /** Quotes, brackets and `%%` have a meaning in Mermaid, so no label may contain them. */
 const mermaidLabel = (text: string): string => text.replace(/[^A-Za-z0-9 .,:-]/g, '').slice(0, 60);
 
-const MERMAID_CLASSES: Partial<Record<HostRow['change'], string>> = {
+const MERMAID_CLASSES: Partial<Record<HostTableRow['change'], string>> = {
   new: 'fresh',
   changed: 'changing',
   gone: 'gone',
@@ -240,7 +240,7 @@ const MERMAID_CLASSES: Partial<Record<HostRow['change'], string>> = {
 };
 
 /** Returns the cluster as a drawing that marks new and changing machines; null if it is too large. */
-function clusterDrawing(hosts: readonly HostRow[]): string[] | null {
+function clusterDrawing(hosts: readonly HostTableRow[]): string[] | null {
   if (hosts.length > MAX_DRAWN_MACHINES) return null;
   return [
     'flowchart LR',

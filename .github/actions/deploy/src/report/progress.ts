@@ -1,4 +1,4 @@
-import { visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { type ColourMode, padToWidth, styledText, textWidth, truncateToWidth } from './terminal-text.ts';
 import { durationText } from './verdict.ts';
 
@@ -33,7 +33,7 @@ export interface ProgressScreen {
 }
 
 const taskText = ({ service, doing }: ProgressEvent): string =>
-  visibleText(service === null ? doing : `${service}: ${doing}`);
+  escapeControlCharacters(service === null ? doing : `${service}: ${doing}`);
 
 /** Returns one line for each busy host. If there are too many for the screen, the longest tasks stay. */
 export function progressFrame(
@@ -44,9 +44,9 @@ export function progressFrame(
   const busy = events.filter(event => event.doing !== '');
   const room = Math.max(1, rows - 2);
   const shown = busy.length <= room ? busy : busy.toSorted((a, b) => a.since - b.since).slice(0, room - 1);
-  const longest = Math.max(0, ...shown.map(event => textWidth(visibleText(event.host))));
+  const longest = Math.max(0, ...shown.map(event => textWidth(escapeControlCharacters(event.host))));
   const lines = shown.map(event => {
-    const head = `${padToWidth(visibleText(event.host), longest)}  `;
+    const head = `${padToWidth(escapeControlCharacters(event.host), longest)}  `;
     const time = ` ${durationText(now() - event.since)}`;
     const doing = truncateToWidth(taskText(event), Math.max(1, columns - textWidth(head) - textWidth(time) - 1));
     return `${head}${doing}${styledText(colour, 'dim', time)}`;
@@ -104,7 +104,7 @@ export function plainProgress({ write }: Pick<ProgressScreen, 'write'>): Progres
       // A long wait sends the same event again and again.
       if (last.get(event.host) === line) return;
       last.set(event.host, line);
-      if (event.doing !== '') write(`${visibleText(event.host)}: ${line}\n`);
+      if (event.doing !== '') write(`${escapeControlCharacters(event.host)}: ${line}\n`);
     },
     tick: () => undefined,
     print: line => write(`${line}\n`),

@@ -1,11 +1,11 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { groupBy } from '../base/group-by.ts';
-import type { ExpectedRowChanges, RowChange } from '../planner/world/rows.ts';
+import type { ExpectedMemberChanges, MemberChange } from '../planner/world/rows.ts';
 import { addressRangeText } from './addresses.ts';
 import { escapeMarkdown, markdownHeader, markdownRow, NO_SECTION, type PageSection } from './markdown.ts';
 
 /** Returns the changes of SHOW FRONTENDS and SHOW BACKENDS as a table. */
-export function rowChangesTable(rows: ExpectedRowChanges | null): PageSection {
+export function memberChangesTable(rows: ExpectedMemberChanges | null): PageSection {
   if (rows === null || rows.changes.length === 0) return NO_SECTION;
   return {
     rank: 5,
@@ -18,14 +18,14 @@ export function rowChangesTable(rows: ExpectedRowChanges | null): PageSection {
     body: groupRows(rows.changes).map(({ names, before, after }) =>
       markdownRow([escapeMarkdown(names), escapeMarkdown(before ?? '—'), escapeMarkdown(after ?? '—')]),
     ),
-    after: ['', unchangedRowsText(rows), '', '</details>', ''],
+    after: ['', unchangedMembersText(rows), '', '</details>', ''],
   };
 }
 
-type RowGroup = Pick<RowChange, 'before' | 'after'> & { readonly names: string };
+type RowGroup = Pick<MemberChange, 'before' | 'after'> & { readonly names: string };
 
 /** Groups rows of the same kind and port that change in the same way: `BE 10.0.0.1–30, port 9050`. */
-function groupRows(all: readonly RowChange[]): RowGroup[] {
+function groupRows(all: readonly MemberChange[]): RowGroup[] {
   const parsed = all.map(change => {
     const [, kind = change.row, host = '', port] = ROW_NAME.exec(change.row) ?? [];
     return { ...change, kind, host, port };
@@ -41,7 +41,7 @@ function groupRows(all: readonly RowChange[]): RowGroup[] {
 /** `BE 10.0.0.1:9050`, or `BE [fd00::1]:9050` */
 const ROW_NAME = /^([FB]E) \[?(.+?)\]?:(\d+)$/;
 
-export function unchangedRowsText({ changes, unchanged }: ExpectedRowChanges): string {
+export function unchangedMembersText({ changes, unchanged }: ExpectedMemberChanges): string {
   if (changes.length === 0) return `All ${plural(unchanged, 'row')} stay as they are: a restart does not change them.`;
   if (unchanged === 0) return 'There are no other rows.';
   return `${plural(unchanged, 'row')} ${unchanged === 1 ? 'stays' : 'stay'} as before.`;

@@ -1,12 +1,12 @@
-import { visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { timelineLines } from './gantt.ts';
 import { interruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';
-import { nodeTable, type TableRoom, UNLIMITED_ROOM } from './node-table.ts';
+import { nodeTable, type TableWidthLimit, UNLIMITED_TABLE_WIDTH } from './node-table.ts';
 import { deviationNote, diagnosisNote, type Note, postponedNotes, problemNote, warningNote } from './note.ts';
 import { noteInLog } from './note-log.ts';
 import { clientEffectSentences, impactClauses } from './phases.ts';
-import { unchangedRowsText } from './row-changes.ts';
+import { unchangedMembersText } from './row-changes.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import { type ColourMode, mysqlTable, padToWidth, styledText, type TextStyle, textWidth } from './terminal-text.ts';
 import { hostOutcomeText, isFailedOutcome, runVerdict, stepDurationText } from './verdict.ts';
@@ -29,14 +29,14 @@ const STEP_STYLES: Record<StepOutcome, TextStyle> = {
 };
 
 /** Returns the run as plain text for a terminal or a log. Each line about a host starts with its address. */
-export function runLog(report: RunReport, colour: ColourMode, room: TableRoom = UNLIMITED_ROOM): string {
+export function runLog(report: RunReport, colour: ColourMode, room: TableWidthLimit = UNLIMITED_TABLE_WIDTH): string {
   const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
   const logged = (notes: readonly Note[]) => notes.map(note => noteInLog(note, colour));
   const blocks = [
     report.steps.map(step => {
       const time = stepDurationText(step);
       const outcome = paint(STEP_STYLES[step.outcome], padToWidth(step.outcome.replace('-', ' '), 9));
-      return `${outcome} ${visibleText(step.title)}${time === '' ? '' : ` (${time})`}: ${visibleText(step.reason)}`;
+      return `${outcome} ${escapeControlCharacters(step.title)}${time === '' ? '' : ` (${time})`}: ${escapeControlCharacters(step.reason)}`;
     }),
     timelineLines(report.timeline),
     report.timeline.length > 0 ? impactLines(report) : [],
@@ -56,10 +56,10 @@ export function runLog(report: RunReport, colour: ColourMode, room: TableRoom = 
     logged(report.diagnoses.map(diagnosisNote)),
     logged(postponedNotes(report.waiting)),
     logged(report.problems.map(problemNote)),
-    report.advice.map(one => paint('dim', visibleText(one))),
+    report.advice.map(one => paint('dim', escapeControlCharacters(one))),
     [
-      ...(report.interruption === undefined ? [] : [visibleText(interruptionText(report.interruption))]),
-      paint(isFailedOutcome(report.outcome) ? 'red' : 'green', visibleText(runVerdict(report))),
+      ...(report.interruption === undefined ? [] : [escapeControlCharacters(interruptionText(report.interruption))]),
+      paint(isFailedOutcome(report.outcome) ? 'red' : 'green', escapeControlCharacters(runVerdict(report))),
     ],
   ];
   return `${blocks
@@ -73,7 +73,7 @@ const impactLines = ({ waves }: RunReport): string[] => {
     const told = impactClauses(impact);
     return told.length === 0 ? [] : [`${title}: ${told.join('; ')}`];
   });
-  const shown = lines.slice(0, MAX_WAVES).map(visibleText);
+  const shown = lines.slice(0, MAX_WAVES).map(escapeControlCharacters);
   if (lines.length === 0) return [];
   const more = lines.length > MAX_WAVES ? [`and ${lines.length - MAX_WAVES} waves more like these`] : [];
   return ['Down during each step, and what is left:', ...shown, ...more];
@@ -82,7 +82,7 @@ const impactLines = ({ waves }: RunReport): string[] => {
 const MAX_WAVES = 12;
 
 function clientLines({ waves }: RunReport): string[] {
-  const noticed = clientEffectSentences(waves).map(visibleText);
+  const noticed = clientEffectSentences(waves).map(escapeControlCharacters);
   return noticed.length === 0 ? [] : ['Clients notice this:', ...noticed];
 }
 
@@ -90,14 +90,18 @@ function clientLines({ waves }: RunReport): string[] {
 function rowLines({ rows }: RunReport): string[] {
   if (rows === null) return [];
   const changes = rows.changes.map(({ row, before, after }) => `${row}: ${before ?? 'no row'} → ${after ?? 'no row'}`);
-  return ['Rows of the cluster, before and after:', ...changes.map(visibleText), unchangedRowsText(rows)];
+  return [
+    'Rows of the cluster, before and after:',
+    ...changes.map(escapeControlCharacters),
+    unchangedMembersText(rows),
+  ];
 }
 
 function hostLines({ hosts }: RunReport, paint: (style: TextStyle, text: string) => string): string[] {
-  const longest = Math.max(0, ...hosts.map(host => textWidth(visibleText(host.address))));
+  const longest = Math.max(0, ...hosts.map(host => textWidth(escapeControlCharacters(host.address))));
   return hosts.map(({ address, outcome, services, why }) => {
     const word = paint(HOST_STYLES[outcome], padToWidth(hostOutcomeText(outcome), 14));
-    const rest = [services.join(', '), why].filter(part => part !== '').map(visibleText);
-    return `${padToWidth(visibleText(address), longest)}  ${word} ${rest.join(': ')}`.trimEnd();
+    const rest = [services.join(', '), why].filter(part => part !== '').map(escapeControlCharacters);
+    return `${padToWidth(escapeControlCharacters(address), longest)}  ${word} ${rest.join(': ')}`.trimEnd();
   });
 }

@@ -6,7 +6,7 @@ import type { WaveImpact } from '../planner/plan/impact.ts';
 import type { TimelineBar } from '../planner/plan/timeline.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
-import type { ExpectedRowChanges } from '../planner/world/rows.ts';
+import type { ExpectedMemberChanges } from '../planner/world/rows.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { MachineState } from './machine-table.ts';
 
@@ -112,7 +112,7 @@ export interface RunReport {
   /** The waves of the plan, whether or not they ran; [] if nothing was planned. */
   readonly waves: readonly WaveReport[];
   /** How this plan changes SHOW FRONTENDS and SHOW BACKENDS; null if there is nothing to do. */
-  readonly rows: ExpectedRowChanges | null;
+  readonly rows: ExpectedMemberChanges | null;
   /** The expected time of each step; [] once a step has run. */
   readonly timeline: readonly TimelineBar[];
   /** The most likely causes of problems; [] if nobody asked or all nodes are healthy. */

@@ -17,7 +17,7 @@ import {
   noticeNote,
   postponedNotes,
   warningNote,
-  withoutRepeatedPlace,
+  withoutPlaceNamedInMessage,
 } from './note.ts';
 import { fitNotes, noteOnScreen } from './note-screen.ts';
 import { clientEffectSentences, plannedStep, planPhases } from './phases.ts';
@@ -120,7 +120,7 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
     .map(finding => deviationNote(finding, 'The cluster'));
   return [
     ...(report.uncommitted === true && plan.length > 0 ? [warningNote(UNCOMMITTED)] : []),
-    ...causes.map(withoutRepeatedPlace),
+    ...causes.map(withoutPlaceNamedInMessage),
     // Skip problems of diagnosed machines, except those with detail lines: only they show the log of a failed step.
     ...mergedProblemNotes(report.problems.filter(({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0)),
     ...deviations.filter(({ severity }) => severity === 'error'),

@@ -1,4 +1,4 @@
-import { visibleJson, visibleLine, visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters, escapeControlsInJson, escapeOutputLine } from '../base/safe-text/visible.ts';
 import { nodeTable } from './node-table.ts';
 import { tableBorder, tableLine, tableWidth, textWidth, truncateToWidth } from './terminal-text.ts';
 
@@ -15,7 +15,7 @@ export interface ResultTable {
   readonly foot: string;
 }
 
-const cellText = (value: string | null): string => visibleText(value ?? 'NULL');
+const cellText = (value: string | null): string => escapeControlCharacters(value ?? 'NULL');
 
 /**
  * Chooses the layout of a result: a table, one line for each column, or plain text.
@@ -58,13 +58,13 @@ function framedTable(names: readonly string[], natural: readonly number[], room:
 
 /** Each column gets a line, and texts keep their own lines, as the mysql client shows a row after \G. */
 export function verticalTable(names: readonly string[]): ResultTable {
-  const labels = names.map(visibleText);
+  const labels = names.map(escapeControlCharacters);
   const columns = Math.max(...labels.map(textWidth));
   let number = 0;
   const text = (value: string | null) =>
     (value ?? 'NULL')
       .split('\n')
-      .map(visibleLine)
+      .map(escapeOutputLine)
       .join(`\n${' '.repeat(columns + 2)}`);
   const one = (row: Row): string => {
     number += 1;
@@ -78,8 +78,8 @@ export function verticalTable(names: readonly string[]): ResultTable {
 
 /** A single wide column, such as the result of EXPLAIN, is easier to read without a frame. */
 const plainTable = (names: readonly string[]): ResultTable => ({
-  head: `${names.map(visibleText).join('')}\n`,
-  rows: rows => rows.map(([value]) => `${(value ?? 'NULL').split('\n').map(visibleLine).join('\n')}\n`).join(''),
+  head: `${names.map(escapeControlCharacters).join('')}\n`,
+  rows: rows => rows.map(([value]) => `${(value ?? 'NULL').split('\n').map(escapeOutputLine).join('\n')}\n`).join(''),
   foot: '',
 });
 
@@ -87,7 +87,10 @@ const totalWidth = (widths: readonly number[]): number => widths.reduce((sum, co
 
 const widthsOf = (names: readonly string[], rows: readonly Row[]): number[] =>
   names.map((name, at) =>
-    rows.reduce((most, row) => Math.max(most, textWidth(cellText(row[at] ?? null))), textWidth(visibleText(name))),
+    rows.reduce(
+      (most, row) => Math.max(most, textWidth(cellText(row[at] ?? null))),
+      textWidth(escapeControlCharacters(name)),
+    ),
   );
 
 /** Narrows the widest columns first, and leaves out the last ones if that is not enough. */
@@ -139,7 +142,7 @@ export const tabSeparatedLine = (row: Row): string =>
     .map(value =>
       (value ?? 'NULL')
         .split(/([\\\t\n\r\0])/)
-        .map(part => TAB_ESCAPES.get(part) ?? visibleText(part))
+        .map(part => TAB_ESCAPES.get(part) ?? escapeControlCharacters(part))
         .join(''),
     )
     .join('\t')}\n`;
@@ -158,5 +161,6 @@ function uniqueNames(names: readonly string[]): string[] {
 /** Returns a function that makes an object of a row, as JSON without characters that would act on a terminal. */
 export function jsonRowFormatter(columns: readonly string[]): (row: Row) => string {
   const names = uniqueNames(columns);
-  return row => visibleJson(JSON.stringify(Object.fromEntries(names.map((name, at) => [name, row[at] ?? null]))));
+  return row =>
+    escapeControlsInJson(JSON.stringify(Object.fromEntries(names.map((name, at) => [name, row[at] ?? null]))));
 }

@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
-import { visibleText } from '../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 
 /** Whether to print colours. The caller decides, because it knows the terminal. */
 export type ColourMode = 'always' | 'never';
@@ -52,7 +52,9 @@ export const tableWidth = (rows: readonly Readonly<Record<string, string>>[]): n
 export function mysqlTable(rows: readonly Readonly<Record<string, string>>[]): string {
   if (rows.length === 0) return '';
   const names = [...new Set(rows.flatMap(row => Object.keys(row)))];
-  const lines = [names, ...rows.map(row => names.map(name => row[name] ?? ''))].map(line => line.map(visibleText));
+  const lines = [names, ...rows.map(row => names.map(name => row[name] ?? ''))].map(line =>
+    line.map(escapeControlCharacters),
+  );
   const widths = names.map((_, at) => Math.max(...lines.map(line => textWidth(line[at] ?? ''))));
   const rule = tableBorder(widths);
   const [head = '', ...body] = lines.map(line => tableLine(line, widths));
@@ -86,7 +88,7 @@ export function firstLines(count: number, lines: readonly string[]): string[] {
 export function wrapText(text: string, indent: number): string[] {
   const room = PAGE_WIDTH - indent;
   const lines = [''];
-  for (const word of visibleText(text).split(' ')) {
+  for (const word of escapeControlCharacters(text).split(' ')) {
     const line = lines.at(-1) ?? '';
     if (textWidth(line) + 1 + textWidth(word) <= room && line !== '') lines.splice(-1, 1, `${line} ${word}`);
     else if (line === '') lines.splice(-1, 1, ...splitLongWord(word, room));

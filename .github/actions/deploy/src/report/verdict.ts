@@ -2,10 +2,10 @@ import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/wordin
 import type { Problem } from '../base/error.ts';
 import { VERBS } from '../base/verbs.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
-import { isLateBackup } from '../planner/verify/backups.ts';
+import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { addressRangeText, indexOfAddress } from './addresses.ts';
 import { isLeaderUnknown, type MachineState, nodeCounts } from './machine-table.ts';
-import { deviationNote, placesText } from './note.ts';
+import { deviationNote, notePlacesText } from './note.ts';
 import type { HostOutcome, RunOutcome, RunReport } from './run-report.ts';
 
 const HOST_OUTCOME_TEXTS: Record<HostOutcome, string> = {
@@ -227,10 +227,10 @@ function firstReason({ problems, diagnoses, findings }: RunReport, title = ''): 
   if (problem !== undefined) return at(problem.host, problem.message);
   const [found] = diagnoses;
   if (found !== undefined) return at(found.node, causeText(found));
-  const finding = findings.find(one => one.severity === 'error') ?? findings.find(isLateBackup);
+  const finding = findings.find(one => one.severity === 'error') ?? findings.find(isBackupDeviation);
   if (finding === undefined) return 'No reason was reported.';
   const note = deviationNote(finding, 'The cluster');
-  return at(placesText(note), note.message);
+  return at(notePlacesText(note), note.message);
 }
 
 /** Formats milliseconds: `1m 05s`, `12s`, `0.4s`. */

@@ -1,6 +1,6 @@
 import { capitalize } from '#compiler/diagnostics/wording.ts';
-import { shortenText, visibleText } from '../base/safe-text/visible.ts';
-import { deviationNote, type Note, placesText, postponedNotes, problemNote, warningNote } from './note.ts';
+import { escapeControlCharacters, shortenText } from '../base/safe-text/visible.ts';
+import { deviationNote, type Note, notePlacesText, postponedNotes, problemNote, warningNote } from './note.ts';
 import type { RunReport } from './run-report.ts';
 
 /**
@@ -44,14 +44,14 @@ export const limitAnnotations = (all: readonly Annotation[]): Annotation[] =>
 
 function noteAsAnnotation(note: Note): Annotation {
   const { severity, step, kind, code, message, detail, hint } = note;
-  const title = [code, kind, placesText(note), step].filter(part => part !== null).join(', ');
+  const title = [code, kind, notePlacesText(note), step].filter(part => part !== null).join(', ');
   // The message of a deviation is written to follow its kind, which is in the title here.
   const sentence = kind === null ? message : capitalize(message);
   return {
     level: severity,
-    title: shortenText(visibleText(title), 200),
+    title: shortenText(escapeControlCharacters(title), 200),
     message: shortenText(
-      [`${sentence} ${hint}`.trimEnd(), ...detail].map(visibleText).join('\n'),
+      [`${sentence} ${hint}`.trimEnd(), ...detail].map(escapeControlCharacters).join('\n'),
       MAX_MESSAGE_LENGTH - 100,
     ),
   };

@@ -9,7 +9,7 @@ import { addressRangeText } from '../report/addresses.ts';
 import type { StepRecord } from './contract.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { ClusterMachines } from './fleet.ts';
-import { JobWaits } from './job-waits.ts';
+import { RunningJobWaiter } from './job-waits.ts';
 import type { RunOptions } from './run-state.ts';
 import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
 import { TabletWatch, waitForTabletRepairs } from './tablet-waits.ts';
@@ -53,7 +53,7 @@ export async function applyPlan(
   );
   const { fleet, before } = startSimulatedClients(options, machines, clients, start);
   const ask = (leader: string) => live.runningJobs(leader);
-  const jobs = new JobWaits({ ask, onProgress, signal, limitMs: timeouts.jobs * 1000, mayInterrupt });
+  const jobs = new RunningJobWaiter({ ask, onProgress, signal, limitMs: timeouts.jobs * 1000, mayInterrupt });
   const awaits = async (steps: readonly Step[], v: ClusterView) =>
     (await jobs.before(steps, v)) || (await tablets.before(steps, v)) || (await before(steps));
   const done = await converge(cluster, fleet, start, request, { approved, onProgress, signal, awaits, tablets });

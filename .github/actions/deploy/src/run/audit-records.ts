@@ -1,12 +1,12 @@
 import { type DeployError, makeProblem, nullOnDeployError } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
 import type { World } from '../planner/world/world.ts';
-import { historyCommand, parseHistory } from '../remote/machine/history.ts';
+import { readAuditRecordsCommand, splitAuditRecords } from '../remote/machine/history.ts';
 import { auditRecord } from '../report/audit-record.ts';
 import type { AuditRecord, RunReport } from '../report/run-report.ts';
 import { GRACE_MS, GracePeriod } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import { type ClusterMachines, clusterMachinesAt } from './fleet.ts';
+import { type ClusterMachines, clusterMachinesLimitedTo } from './fleet.ts';
 import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
 
 /** Returns the report that remains if the runner kills this run before it ends. */
@@ -74,14 +74,14 @@ export interface RunHistory {
 /** Reads the records that the chosen machines keep of the runs that changed them. */
 export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   const hosts = requestedHosts(options);
-  const machines = clusterMachinesAt(hosts, options);
+  const machines = clusterMachinesLimitedTo(hosts, options);
   const runs = new Map<string, AuditRecord & { hosts: string[] }>();
   try {
     await machines.observeMachines();
     for (const host of hosts) {
       if (host.maintenance || machines.unreached.has(host.address)) continue;
-      const { stdout } = await machines.connections.exec(host, historyCommand(host));
-      for (const record of parseHistory(stdout).flatMap(parseRecord)) {
+      const { stdout } = await machines.connections.exec(host, readAuditRecordsCommand(host));
+      for (const record of splitAuditRecords(stdout).flatMap(parseRecord)) {
         const key = `${record.started} ${record.run}`;
         const known = runs.get(key);
         if (known === undefined) runs.set(key, { ...record, hosts: [host.address] });

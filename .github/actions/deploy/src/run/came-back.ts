@@ -7,7 +7,7 @@ import { execOnce } from '../remote/ssh/connection-pool.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** A phrase in a run's record about a removed machine that the run could not reach. observe.sh searches for it. */
-export const LEFT_UNSEEN_PHRASE = 'leaves the cluster unseen';
+export const REMOVED_WHILE_UNREACHED_PHRASE = 'leaves the cluster unseen';
 
 /** Most of these machines are gone for good, so a run waits only briefly for them. */
 const LIMIT_MS = 4000;

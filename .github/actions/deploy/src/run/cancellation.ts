@@ -66,7 +66,7 @@ const cancelled = (when: string): Problem =>
     hint: 'Run it again: the next deploy finishes any step that was interrupted.',
   });
 
-export const cancelledBefore = (what: string): Problem => cancelled(`before ${what}`);
+export const cancelledBeforeProblem = (what: string): Problem => cancelled(`before ${what}`);
 
 /** The problem of a run that was cancelled while it waited for an answer. Its report still lists every begun step. */
 export const CANCELLED_WHILE_WAITING = cancelled('while it waited for an answer');

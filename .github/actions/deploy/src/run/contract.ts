@@ -42,7 +42,7 @@ export interface StepRecord {
 }
 
 /** Receives the current activity of a host, or null when it ends. */
-export type OnProgress = (event: {
+export type ProgressCallback = (event: {
   readonly host: string | null;
   readonly service: ServiceName | null;
   readonly doing: string | null;
@@ -51,7 +51,7 @@ export type OnProgress = (event: {
 export interface RunPolicy {
   /** null allows every step that is necessary. */
   readonly approved: Approval | null;
-  readonly onProgress: OnProgress;
+  readonly onProgress: ProgressCallback;
   /** After an abort, no step begins, and the run waits for running operations only as long as `GRACE_MS` allows. */
   readonly signal: AbortSignal;
   /** Waits for work that these steps would disturb. Returns whether it has waited, or why the steps may not begin. */

@@ -12,7 +12,7 @@ import {
 } from '../planner/world/cluster-view.ts';
 import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
-import { cancelledBefore, GRACE_MS, GracePeriod } from './cancellation.ts';
+import { cancelledBeforeProblem, GRACE_MS, GracePeriod } from './cancellation.ts';
 import type { Fleet, ObservationScope, RunPolicy, StepRecord } from './contract.ts';
 import { awaitedNodes, CrashLoopDetector, WaitTimer, withNodeDiagnosis } from './waits.ts';
 import { runWave } from './wave.ts';
@@ -115,7 +115,7 @@ class Rounds {
         : undefined;
     const lag = (await tablets?.describe(v)) ?? '';
     const over = signal.aborted
-      ? cancelledBefore(`this was confirmed: ${decision.reason}`)
+      ? cancelledBeforeProblem(`this was confirmed: ${decision.reason}`)
       : this.#waits.timeoutProblem(decision);
     if (over !== null && !signal.aborted) {
       if (decision.days) return this.#endedDraining(decision, v);
@@ -149,7 +149,7 @@ class Rounds {
   async #wave(decision: Wave, v: ClusterView): Promise<ConvergeResult | null> {
     const { title, steps, optional } = decision;
     const { signal, awaits } = this.#policy;
-    if (signal.aborted) return this.#notBegun(steps, cancelledBefore(title));
+    if (signal.aborted) return this.#notBegun(steps, cancelledBeforeProblem(title));
     const waited = await awaits?.(steps, v);
     if (typeof waited === 'object') return this.#notBegun(steps, waited);
     if (waited === true) {

@@ -1,14 +1,14 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { isComputeNode, needsNewDefinition, readOnlyView } from '../planner/world/cluster-view.ts';
+import { isComputeNode, needsNewContainerDefinition, readOnlyView } from '../planner/world/cluster-view.ts';
 import { pendingDataMoves } from '../planner/world/data-moves.ts';
 import { hasNewAddress } from '../planner/world/moved-machines.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
 import { declaredBeSettings, findSettingDrift } from '../planner/world/setting-drift.ts';
 import { unknown, type World } from '../planner/world/world.ts';
-import { findDowngradeBlockers, findRemovedLocations } from '../remote/repository/earlier-settings.ts';
+import { findDowngradeBlockers, findRemovedLocationLabels } from '../remote/repository/earlier-settings.ts';
 import { findLeavingHosts } from '../remote/repository/leaving-hosts.ts';
-import { settingsToChange, wantedAndCurrentTexts } from '../remote/repository/settings-to-change.ts';
-import { findReturnedHosts, LEFT_UNSEEN_PHRASE } from './came-back.ts';
+import { settingsToChange, wantedAndCurrentFileTexts } from '../remote/repository/settings-to-change.ts';
+import { findReturnedHosts, REMOVED_WHILE_UNREACHED_PHRASE } from './came-back.ts';
 import type { ClusterMachines } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
@@ -17,7 +17,7 @@ import type { RunOptions } from './run-state.ts';
  * tables have few replicas. An unreachable machine that is leaving does not stop the run, because SQL alone can remove
  * its nodes.
  */
-export async function enrichWorld(
+export async function withPlanningFacts(
   options: RunOptions,
   machines: ClusterMachines,
   seen: World,
@@ -27,7 +27,7 @@ export async function enrichWorld(
   const [known, back, old_locations, one_way, thin, low] = await Promise.all([
     findLeavingHosts(generated, cluster, seen),
     findReturnedHosts(options, seen),
-    findRemovedLocations(generated, cluster, seen),
+    findRemovedLocationLabels(generated, cluster, seen),
     findDowngradeBlockers(generated, cluster, seen, names => machines.live.beSettings(names)),
     singleReplicas(cluster, machines, seen),
     lowReplicas(options, machines, seen),
@@ -44,7 +44,7 @@ export async function enrichWorld(
     if (answer?.known !== false || cluster.hosts.some(one => one.address === address)) return [];
     if (hasNewAddress(cluster.hosts, world, address)) return [];
     return [
-      `${address} ${LEFT_UNSEEN_PHRASE}: ${answer.reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
+      `${address} ${REMOVED_WHILE_UNREACHED_PHRASE}: ${answer.reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
     ];
   });
   return { world, notes: [...notes, ...returned.map(returnedHostNote)] };
@@ -72,7 +72,7 @@ async function lowReplicas(
 ): Promise<Pick<World, 'low_replica_tables'>> {
   const { rows, backends } = readOnlyView(desired.cluster, seen);
   const stopsAny = request.intent === 'restart' || request.intent === 'reboot';
-  if (!backends.some(node => !isComputeNode(node) && (stopsAny || needsNewDefinition(node)))) return {};
+  if (!backends.some(node => !isComputeNode(node) && (stopsAny || needsNewContainerDefinition(node)))) return {};
   return {
     low_replica_tables:
       rows === null
@@ -108,7 +108,7 @@ export async function withSettingDrift(
   world: World,
 ): Promise<World> {
   if (!hasLeader(world)) return world;
-  const texts = wantedAndCurrentTexts(desired, world);
+  const texts = wantedAndCurrentFileTexts(desired, world);
   const running = await machines.live.runningSettings(world, declaredBeSettings(desired.cluster, world, texts));
   return { ...world, setting_drift: findSettingDrift(desired.cluster, world, texts, running) };
 }

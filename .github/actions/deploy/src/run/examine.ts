@@ -1,14 +1,14 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
-import { checkQuestions, evaluateAllConditions } from '../diagnose/machine-checks.ts';
+import { evaluateAllConditions, machineCheckProbeQuestions } from '../diagnose/machine-checks.ts';
 import type { ConditionResult, MachineChange, MachineEvidence } from '../planner/conditions/condition.ts';
 import { OWN_ADDRESSES_FACT, ownAddresses } from '../planner/conditions/host-names.ts';
-import { isBlockedConnection, SHUT_OUT_FACT } from '../planner/conditions/network.ts';
+import { isBlockedConnection, UNREACHABLE_FROM_PEERS_FACT } from '../planner/conditions/network.ts';
 import { type ObservedMachine, reachedMachines } from '../planner/world/world.ts';
-import { makeChangeCommand } from '../remote/machine/make-change.ts';
-import { parseProbe, probeCommand } from '../remote/machine/probe.ts';
+import { machineFixCommand } from '../remote/machine/make-change.ts';
+import { parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import { type ClusterMachines, clusterMachinesAt } from './fleet.ts';
+import { type ClusterMachines, clusterMachinesLimitedTo } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
 export interface ExaminedMachine {
@@ -18,7 +18,7 @@ export interface ExaminedMachine {
   readonly found: readonly ConditionResult[];
 }
 
-export interface Examination {
+export interface MachineCheckResults {
   readonly machines: readonly ExaminedMachine[];
   /** Why machines were not examined, by address. */
   readonly unreached: ReadonlyMap<string, DeployError>;
@@ -35,7 +35,7 @@ function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
   return all.map(one => {
     const machine = {
       ...one.answer.machine,
-      [SHUT_OUT_FACT]: shut.has(one.host.address) ? 'yes' : 'no',
+      [UNREACHABLE_FROM_PEERS_FACT]: shut.has(one.host.address) ? 'yes' : 'no',
       [OWN_ADDRESSES_FACT]: own,
     };
     return { ...one, answer: { ...one.answer, machine } };
@@ -54,11 +54,11 @@ export class MachineExaminer {
   constructor(options: RunOptions) {
     this.#options = options;
     this.#hosts = requestedHosts(options);
-    this.#machines = clusterMachinesAt(this.#hosts, options);
+    this.#machines = clusterMachinesLimitedTo(this.#hosts, options);
   }
 
   /** Runs the checks of `doctor`. */
-  async look(): Promise<Examination> {
+  async look(): Promise<MachineCheckResults> {
     const machines = reachedMachines(await this.#machines.observeMachines());
     const fleet = { desired: this.#options.desired.cluster, machines };
     const unreached = new Map([...this.#machines.unreached].filter(([address]) => !machines.has(address)));
@@ -82,13 +82,13 @@ export class MachineExaminer {
 
   async #ask(one: Pick<MachineEvidence, 'host' | 'machine' | 'fleet'>): Promise<Answered> {
     const { host } = one;
-    const asked = checkQuestions(host, one.fleet);
+    const asked = machineCheckProbeQuestions(host, one.fleet);
     const { connections } = this.#machines;
     const [{ stdout }, forwards] = await Promise.all([
       connections.exec(host, probeCommand(asked)),
       connections.forwards(host),
     ]);
-    const { machine, reach } = parseProbe(asked, stdout);
+    const { machine, reach } = parseProbeAnswer(asked, stdout);
     const answer = { machine: { ...machine, forwards: forwards === null ? '?' : forwards ? 'yes' : 'no' }, reach };
     return { ...one, answer, files: this.#options.desired.files.get(host.address) ?? new Map() };
   }
@@ -107,7 +107,7 @@ export class MachineExaminer {
     for (const change of changes) {
       const { code, stdout, stderr } = await connections
         .reached(host.address)
-        .exec(`${sudo}${makeChangeCommand(change)}`, limits);
+        .exec(`${sudo}${machineFixCommand(change)}`, limits);
       if (code !== 0 && change.kind !== 'try') return `${stdout}${stderr}`.trim() || `exit code ${code}`;
     }
     return null;

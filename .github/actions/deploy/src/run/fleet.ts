@@ -7,7 +7,7 @@ import { placementsOf } from '../planner/world/placement.ts';
 import { hasProcessEndedBetween, withoutEndedProcesses } from '../planner/world/setting-drift.ts';
 import type { SqlStatement } from '../planner/world/sql-operations.ts';
 import { type ClusterRows, known, unknown, type World } from '../planner/world/world.ts';
-import { Connections } from '../remote/machine/connections.ts';
+import { MachineConnections } from '../remote/machine/connections.ts';
 import type { MachineSession } from '../remote/machine/session.ts';
 import { MachineSessions } from '../remote/machine/sessions.ts';
 import type { DesiredState } from '../remote/repository/desired-state.ts';
@@ -18,7 +18,7 @@ import { sqlAccountOf } from '../remote/starrocks/login.ts';
 import { volumeSettings } from '../remote/starrocks/storage-volume.ts';
 import type { Fleet, ObservationScope } from './contract.ts';
 
-export interface MachinesOptions {
+export interface ClusterMachinesOptions {
   readonly desired: DesiredState;
   readonly provenance: Provenance;
   readonly connection: Omit<SshLoginOptions, 'limitSeconds'>;
@@ -36,21 +36,21 @@ export class ClusterMachines implements Fleet {
   readonly #declared: readonly CompiledHost[];
   /** By address, each machine with all its services, declared or leaving. */
   readonly #hosts: Map<string, CompiledHost>;
-  readonly connections: Connections;
+  readonly connections: MachineConnections;
   readonly #sessions: MachineSessions;
   readonly live: LiveCluster;
   readonly #signal: AbortSignal | undefined;
   /** Live settings that were applied since the last observation. */
   readonly #given: SetSettingsStatement[] = [];
 
-  constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: MachinesOptions) {
+  constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: ClusterMachinesOptions) {
     const { cluster, files } = desired;
     const { service_secrets = {} } = rest;
     const { run, actor, commit, repository } = provenance;
     this.#declared = cluster.hosts;
     this.#signal = connection.signal;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
-    this.connections = new Connections({ cluster, connection, parallelism });
+    this.connections = new MachineConnections({ cluster, connection, parallelism });
     this.#sessions = new MachineSessions(this.connections, {
       cluster,
       files,
@@ -213,7 +213,10 @@ export class ClusterMachines implements Fleet {
 }
 
 /** Returns the machines of a run that connects to these hosts only. */
-export function clusterMachinesAt(hosts: readonly CompiledHost[], options: MachinesOptions): ClusterMachines {
+export function clusterMachinesLimitedTo(
+  hosts: readonly CompiledHost[],
+  options: ClusterMachinesOptions,
+): ClusterMachines {
   const { desired } = options;
   return new ClusterMachines({ ...options, desired: { ...desired, cluster: { ...desired.cluster, hosts } } });
 }

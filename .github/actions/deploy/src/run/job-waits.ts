@@ -22,7 +22,7 @@ interface Options extends Pick<RunPolicy, 'onProgress' | 'signal'> {
 }
 
 /** Waits for StarRocks' own jobs before steps that would make them start over. All waits of a run share one limit. */
-export class JobWaits {
+export class RunningJobWaiter {
   readonly #options: Options;
   #leftMs: number;
   #disturbed: RunningJobs = new Map();

@@ -146,7 +146,7 @@ type LockState = 'free' | 'alive' | 'left' | 'freed' | 'stuck';
 /**
  * Reports who holds the locks, and frees those of dead runs. A lock that stays held is a problem, except in a dry run.
  */
-export async function freeDeadLocks(
+export async function freeLocksOfDeadRuns(
   options: RunOptions,
   machines: ClusterMachines,
   { hosts }: World,

@@ -8,10 +8,10 @@ import { waveImpacts } from '../planner/plan/impact.ts';
 import { makePlan } from '../planner/plan/plan.ts';
 import { planTimeline } from '../planner/plan/timeline.ts';
 import { rolloutDangers, summarizeLivePlan } from '../planner/review/headline.ts';
-import { isLateBackup } from '../planner/verify/backups.ts';
-import { monitoringRows, proxyRows } from '../planner/verify/tools.ts';
+import { isBackupDeviation } from '../planner/verify/backups.ts';
+import { monitoringTableRows, proxyTableRows } from '../planner/verify/tools.ts';
 import { FULL_DEPLOY, neverRan, readOnlyView } from '../planner/world/cluster-view.ts';
-import { type ExpectedRowChanges, expectedRowChanges } from '../planner/world/rows.ts';
+import { type ExpectedMemberChanges, expectedMemberChanges } from '../planner/world/rows.ts';
 import { failuresAmong, RESTART_ACTIONS, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
@@ -31,12 +31,12 @@ export function buildRunReport(
   machines: Pick<ClusterMachines, 'unreached'>,
   whole: RunState,
 ): RunReport {
-  const state = withFoldedReadmissions(whole);
+  const state = withoutBlacklistRemovalSteps(whole);
   const { cluster } = options.desired;
   const rows = state.world?.cluster.known === true ? state.world.cluster.value : null;
   const computing = rows?.backends.filter(({ computes }) => computes === true).map(row => row.raw) ?? [];
-  const tools = state.world === null ? [] : monitoringRows(cluster, state.world);
-  const proxies = state.world === null ? [] : proxyRows(cluster, state.world);
+  const tools = state.world === null ? [] : monitoringTableRows(cluster, state.world);
+  const proxies = state.world === null ? [] : proxyTableRows(cluster, state.world);
   const waiting = state.waiting.filter(({ broken }) => broken !== true);
   const steps = state.plan?.waves.flatMap(wave => wave.steps) ?? [];
   const plan = state.before === null || steps.length === 0 ? null : summarizeLivePlan(cluster, state.before, steps);
@@ -107,11 +107,11 @@ function waves({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
   }));
 }
 
-function contract(desired: ClusterJson, { plan, before }: RunState): ExpectedRowChanges | null {
+function contract(desired: ClusterJson, { plan, before }: RunState): ExpectedMemberChanges | null {
   if (plan === null || before === null || plan.waves.length === 0) return null;
   // Predict changes only if the members are known or the cluster is new. Without a leader, they could not be read.
   const isKnown = before.cluster.known || readOnlyView(desired, before).frontends.every(neverRan);
-  return isKnown ? expectedRowChanges(before, plan.end) : null;
+  return isKnown ? expectedMemberChanges(before, plan.end) : null;
 }
 
 function outcome(options: ReportOptions, state: RunState): RunOutcome {
@@ -129,7 +129,7 @@ function outcome(options: ReportOptions, state: RunState): RunOutcome {
   const now = plan?.waves.filter(wave => !wave.later).length ?? 0;
   const stopped = !verb.isPreview && now > 0 && !broken;
   if (wrong) return verb.kind !== 'observe' && (refused || stopped) ? 'refused' : 'failed';
-  if (state.waiting.length > 0 || findings.some(isLateBackup)) return 'differs';
+  if (state.waiting.length > 0 || findings.some(isBackupDeviation)) return 'differs';
   const drains = findings.some(finding => finding.kind === 'draining');
   if (changed) return drains ? 'draining' : 'changed';
   if (now > 0) return 'differs';
@@ -237,7 +237,7 @@ const byName = (a: ServiceName | string, b: ServiceName | string): number => a.l
  * Hides the steps that take a BE off the blacklist after this run stopped it: to the reader, they are part of that
  * stop. A failed step stays visible, and so does one that finishes the work of a killed run.
  */
-export function withFoldedReadmissions(state: RunState): RunState {
+export function withoutBlacklistRemovalSteps(state: RunState): RunState {
   const { plan } = state;
   const [endsPlanned, endsDone] = [endsOfStops(), endsOfStops()];
   const waves = plan?.waves

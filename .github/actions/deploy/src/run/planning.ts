@@ -18,7 +18,7 @@ import { withoutFollowUpProblems } from './unreached-problems.ts';
  * Checks that this run may replace the last deploy on the machines, and then plans from their observed state.
  * @throws DeployError if a machine has a deployment that this run must not replace
  */
-export async function checkMarkersAndPlan(options: RunOptions, world: World): Promise<Plan> {
+export async function checkLastDeployAndPlan(options: RunOptions, world: World): Promise<Plan> {
   await checkMarkers(options, world);
   return makePlan(options.desired.cluster, world, options.request);
 }
@@ -49,7 +49,11 @@ export function approvalProblem({ approved, desired }: RunOptions, { waves }: Pl
   return more.length === 0 ? null : notApprovedProblem(more, approved);
 }
 
-export function safetyProblem({ desired, request, onProgress }: RunOptions, world: World, plan: Plan): Problem | null {
+export function planSafetyProblem(
+  { desired, request, onProgress }: RunOptions,
+  world: World,
+  plan: Plan,
+): Problem | null {
   const { extent, problem } = provePlan(desired.cluster, world, request, plan);
   if (extent !== null && problem === null) onProgress({ host: null, service: null, doing: `plan checked: ${extent}` });
   return problem;

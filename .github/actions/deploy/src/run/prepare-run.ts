@@ -7,17 +7,17 @@ import { VERBS, type Verb } from '../base/verbs.ts';
 import { parseClusterKnownHosts } from '../diagnose/host-keys.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import { allServicesOf, isTool } from '../planner/world/placement.ts';
-import type { Env } from '../remote/github/client.ts';
+import type { ProcessEnvironment } from '../remote/github/client.ts';
 import { assertGeneratedIsFresh } from '../remote/repository/check-generated.ts';
 import { type DesiredState, readDesiredState } from '../remote/repository/desired-state.ts';
 import { parseOtherClusterBackups } from '../remote/repository/other-backups.ts';
 import { headOfMain, readProvenance } from '../remote/repository/provenance.ts';
-import { maskedValues, readServiceSecrets, secretValue } from '../remote/repository/secrets.ts';
+import { readServiceSecrets, secretValue, secretValuesToMask } from '../remote/repository/secrets.ts';
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import { keyringOf, type SshCredentials } from '../remote/ssh/credentials.ts';
 import { decodeApproval } from './approval.ts';
 import { chosenHosts } from './chosen-hosts.ts';
-import type { OnProgress } from './contract.ts';
+import type { ProgressCallback } from './contract.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** A run as a person or a workflow asks for it, before any check. */
@@ -57,8 +57,8 @@ export interface RunInput {
 /** Reads everything that a run needs, and checks it. @throws DeployError for a problem that a person must fix first */
 export async function prepareRun(
   input: RunInput,
-  env: Env,
-  onProgress: OnProgress,
+  env: ProcessEnvironment,
+  onProgress: ProgressCallback,
   signal: AbortSignal,
 ): Promise<RunOptions> {
   const desired = withTimeouts(await readDesiredState(input.generated), input.timeouts);
@@ -103,7 +103,7 @@ export async function prepareRun(
     secrets: [
       ...keys.flatMap(key => key.secrets),
       ...[input.password, password, input.token].flatMap(one => (one ? [one] : [])),
-      ...maskedValues(desired, env),
+      ...secretValuesToMask(desired, env),
       ...Object.values(source?.secrets ?? {}),
     ],
     counters: () => {
@@ -114,7 +114,7 @@ export async function prepareRun(
 }
 
 /** Prepares a run that sends no SQL, and so needs no password, and that shows no progress. */
-export const prepareRunWithoutSql = (input: RunInput, env: Env): Promise<RunOptions> =>
+export const prepareRunWithoutSql = (input: RunInput, env: ProcessEnvironment): Promise<RunOptions> =>
   prepareRun({ ...input, password: '' }, env, () => undefined, new AbortController().signal);
 
 function databasesOf({ mode, databases = '' }: RunInput): string[] {
@@ -149,7 +149,7 @@ function withTimeouts({ cluster, ...rest }: DesiredState, wanted: string): Desir
 /**
  * Ignores a password that cluster.yaml does not declare: setting it would lock out everybody who logs in without one.
  */
-function passwordOf(cluster: ClusterJson, given: string | null, env: Env): string | null {
+function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvironment): string | null {
   // '' comes from commands that send no SQL.
   if (cluster.password_env === null || given === '') return null;
   const value = secretValue(given ?? env[cluster.password_env]);
@@ -200,7 +200,7 @@ function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
 }
 
 /** Returns the reason for this run; null if it needs none. @throws DeployError E_NO_REASON */
-export function runReason({ mode, reason, dryRun, approved }: RunInput, env: Env): string | null {
+export function runReason({ mode, reason, dryRun, approved }: RunInput, env: ProcessEnvironment): string | null {
   const why = reason.trim();
   if (why !== '') return why;
   // The commit explains a deploy of main. A run without an approval that a person starts in a workflow is a repair.

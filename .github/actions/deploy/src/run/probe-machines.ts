@@ -4,13 +4,13 @@ import { redactText } from '../base/safe-text/redact.ts';
 import { VERBS } from '../base/verbs.ts';
 import { diagnoseCluster } from '../diagnose/diagnose.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
-import { diagnosisQuestions, logQuestions } from '../diagnose/evidence.ts';
-import { evaluatePreflight, preflightQuestions } from '../diagnose/machine-checks.ts';
+import { diagnosisProbeQuestions, logProbeQuestions } from '../diagnose/evidence.ts';
+import { evaluatePreflight, preflightProbeQuestions } from '../diagnose/machine-checks.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { RESTART_ACTIONS } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
-import { type ProbeAnswer, type ProbeQuestion, parseProbe, probeCommand } from '../remote/machine/probe.ts';
+import { type ProbeAnswer, type ProbeQuestion, parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
 import type { FetchedLog } from '../report/run-report.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './fleet.ts';
@@ -27,7 +27,7 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   const { world } = state;
   const { cluster } = options.desired;
   if (world === null) return;
-  const answers = await probeMachines(options, machines, diagnosisQuestions(cluster, world));
+  const answers = await probeMachines(options, machines, diagnosisProbeQuestions(cluster, world));
   const found = diagnoseCluster(cluster, world, answers, restartReasons(state));
   // Only `diagnose` keeps D_NOT_DEPLOYED. The reports of other modes have their own list of undeployed changes.
   state.diagnoses = options.mode === 'diagnose' ? found : found.filter(({ code }) => code !== 'D_NOT_DEPLOYED');
@@ -54,7 +54,7 @@ export async function collectLogs(options: RunOptions, machines: ClusterMachines
   const answers = await probeMachines(
     options,
     machines,
-    new Map(chosen.map(host => [host.address, logQuestions(host, service)])),
+    new Map(chosen.map(host => [host.address, logProbeQuestions(host, service)])),
   );
   return [...answers].flatMap(([address, { logs }]) =>
     logs.map(({ name, text }) => ({ name: `${address}/${name}`, text })),
@@ -72,7 +72,7 @@ export async function preflight(
   { waves }: Plan,
 ): Promise<{ readonly problems: readonly Problem[]; readonly notes: readonly string[] }> {
   const { cluster } = options.desired;
-  const wanted = preflightQuestions(cluster, world, waves);
+  const wanted = preflightProbeQuestions(cluster, world, waves);
   if (wanted.size === 0) return { problems: [], notes: [] };
   const asked = cluster.hosts.filter(({ address }) => wanted.has(address));
   // Open the sessions at the same time: that changes nothing on the machines and saves a round trip later.
@@ -96,7 +96,7 @@ async function probeMachines(
   });
   const ask = async ([host, all]: (typeof asked)[number]) => {
     const { stdout } = await machines.connections.exec(host, probeCommand(all));
-    const answer = parseProbe(all, stdout);
+    const answer = parseProbeAnswer(all, stdout);
     // Redact whole lines: half a secret would not be recognised later.
     const logs = answer.logs.map(({ name, text }) => ({ name, text: redactText(text, secrets) }));
     return [[host.address, { ...answer, logs }] as const];

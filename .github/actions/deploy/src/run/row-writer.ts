@@ -32,7 +32,7 @@ interface WriterOptions extends ClientAccess, WriteCheckLayout {
  * Writes numbered rows by INSERT and by Stream Load while a run changes nodes, and reads them back at the end. A failed
  * write is retried with the same number, so no number may be missing at the end.
  */
-export class RowWriter {
+export class TestRowWriter {
   readonly #options: WriterOptions;
   readonly #session: ClientSession;
   readonly #loadsAt: FrontendFailover;

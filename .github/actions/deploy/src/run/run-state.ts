@@ -12,10 +12,10 @@ import type { Known, World } from '../planner/world/world.ts';
 import type { OtherClusterBackups } from '../remote/repository/other-backups.ts';
 import type { LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import type { FetchedLog, RunOutcome, RunReport } from '../report/run-report.ts';
-import type { OnProgress, StepRecord } from './contract.ts';
-import type { MachinesOptions } from './fleet.ts';
+import type { ProgressCallback, StepRecord } from './contract.ts';
+import type { ClusterMachinesOptions } from './fleet.ts';
 
-export interface RunOptions extends MachinesOptions {
+export interface RunOptions extends ClusterMachinesOptions {
   readonly mode: Verb;
   /** The compiled folder of this run. */
   readonly generated: string;
@@ -29,7 +29,7 @@ export interface RunOptions extends MachinesOptions {
   readonly why: string | null;
   readonly dryRun: boolean;
   readonly checkWrites: boolean;
-  readonly onProgress: OnProgress;
+  readonly onProgress: ProgressCallback;
   readonly signal: AbortSignal;
   /** Receives a report right before the first step, because a run that is killed reports nothing more. */
   readonly begins?: (report: RunReport) => Promise<void>;

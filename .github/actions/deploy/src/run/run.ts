@@ -12,23 +12,23 @@ import type { RunReport } from '../report/run-report.ts';
 import { applyPlan, rebalanceAfterFailure } from './apply.ts';
 import { killedRunReport, recordRun } from './audit-records.ts';
 import { CANCELLED_WHILE_WAITING } from './cancellation.ts';
-import { enrichWorld, hasLeader, hasNewLeavingHosts, withSettingDrift } from './enrich-world.ts';
+import { hasLeader, hasNewLeavingHosts, withPlanningFacts, withSettingDrift } from './enrich-world.ts';
 import { ClusterMachines } from './fleet.ts';
 import { catchProblem, closeMachines, runWithGracePeriod } from './frame.ts';
-import { freeDeadLocks, lockAndObserve } from './locks.ts';
+import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
 import {
   approvalProblem,
-  checkMarkersAndPlan,
+  checkLastDeployAndPlan,
   isSuperseded,
+  planSafetyProblem,
   planUndeployedChanges,
-  safetyProblem,
   withAdoptionFacts,
 } from './planning.ts';
 import { collectLogs, diagnoseRun, preflight } from './probe-machines.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
-import { unreachedProblems, withoutFollowUpProblems } from './unreached-problems.ts';
+import { unreachedMachineProblems, withoutFollowUpProblems } from './unreached-problems.ts';
 
 /** Reads the bucket for a run that changes nothing, and says whether its backups are recent and sound. */
 type CheckBackups = (options: RunOptions, machines: ClusterMachines) => Promise<Pick<RunState, 'advice' | 'findings'>>;
@@ -72,12 +72,12 @@ async function carryOut(run: Run): Promise<void> {
   const { mode, desired, request, onProgress } = options;
   onProgress({ host: null, service: null, doing: 'observing' });
   const seen = await machines.connect(await findRemovedVariables(options.generated, desired.cluster));
-  updateRunState(state, { problems: unreachedProblems(machines.unreached, request.hosts) });
-  const { world: observed, notes } = await enrichWorld(options, machines, seen);
+  updateRunState(state, { problems: unreachedMachineProblems(machines.unreached, request.hosts) });
+  const { world: observed, notes } = await withPlanningFacts(options, machines, seen);
   updateRunState(state, { before: observed, world: observed, notes });
   if (mode === 'diagnose') return;
   if (mode === 'logs') return updateRunState(state, { logs: await collectLogs(options, machines) });
-  if (mode === 'unlock') return updateRunState(state, await freeDeadLocks(options, machines, observed));
+  if (mode === 'unlock') return updateRunState(state, await freeLocksOfDeadRuns(options, machines, observed));
   if (VERBS[mode].watchesDrift && isLocked(observed))
     return void Object.assign(state, { ended: 'locked', problems: [] });
   const world = await withSettingDrift(options, machines, observed);
@@ -100,7 +100,7 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   const { options, machines, state } = run;
   const { mode, dryRun } = options;
   const before = withAdoptionFacts(options, world);
-  const plan = await checkMarkersAndPlan(options, before);
+  const plan = await checkLastDeployAndPlan(options, before);
   updateRunState(state, { before, world: before, plan });
   const mayAct = VERBS[mode].kind === 'change' && !dryRun;
   const acts = mayAct && (plan.waves.length > 0 || plan.draining || plan.waits);
@@ -129,7 +129,7 @@ async function deploy(run: Run, world: World): Promise<boolean> {
 
 /** Proves, locks and applies the plan. Returns why it did not begin; [] if it did. */
 async function act({ options, machines, clients, state, report }: Run, before: World, first: Plan) {
-  const refusal = approvalProblem(options, first) ?? safetyProblem(options, before, first);
+  const refusal = approvalProblem(options, first) ?? planSafetyProblem(options, before, first);
   if (refusal !== null) return [refusal];
   const { problems, notes } = await preflight(options, machines, before, first);
   updateRunState(state, { notes });
@@ -137,10 +137,10 @@ async function act({ options, machines, clients, state, report }: Run, before: W
   // Another run may have changed the cluster before this one had the lock, so plan and prove again.
   const world = withAdoptionFacts(options, await lockAndObserve(options, machines, before, first));
   updateRunState(state, { before: world, world });
-  const plan = await checkMarkersAndPlan(options, world);
+  const plan = await checkLastDeployAndPlan(options, world);
   updateRunState(state, { plan, waiting: plan.waiting });
   if (plan.problems.length > 0) return plan.problems;
-  const danger = plan.digest === first.digest ? null : safetyProblem(options, world, plan);
+  const danger = plan.digest === first.digest ? null : planSafetyProblem(options, world, plan);
   if (danger !== null) return [danger];
   await options.begins?.(killedRunReport(report(), options, world));
   const done = await applyPlan(options, machines, clients, world, plan);

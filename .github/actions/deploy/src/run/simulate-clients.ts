@@ -7,14 +7,14 @@ import { GRACE_MS, GracePeriod } from './cancellation.ts';
 import { ClientProbes } from './client-probes.ts';
 import type { Fleet } from './contract.ts';
 import type { ClusterMachines } from './fleet.ts';
-import { dropLeftoverTestRows, RowWriter } from './row-writer.ts';
+import { dropLeftoverTestRows, TestRowWriter } from './row-writer.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
 export interface SimulatedClients {
   /** The probes that measure what clients notice. Absent if no node is changed, or if no FE leads. */
   probes?: Pick<ClientProbes, 'end'>;
   /** Absent unless writes are to be checked. */
-  rows?: Pick<RowWriter, 'finish' | 'failure'>;
+  rows?: Pick<TestRowWriter, 'finish' | 'failure'>;
 }
 
 interface Played {
@@ -50,7 +50,7 @@ export function startSimulatedClients(
       return false;
     }
     // Create the tables before the first stop: StarRocks may refuse to while a BE is down.
-    const rows = new RowWriter({
+    const rows = new TestRowWriter({
       ...access,
       http_port: cluster.fe_ports.http_port,
       replicas: cluster.default_replication_num,

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
-import { countTabletTargets } from '../planner/world/cluster-model.ts';
+import { countBackendsAcceptingTablets } from '../planner/world/cluster-model.ts';
 import { buildView, type ClusterView, initialRunMemory, isComputeNode } from '../planner/world/cluster-view.ts';
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
 import { tabletsLosingMajority, type UnhealthyTablet } from '../planner/world/unhealthy-tablets.ts';
@@ -178,6 +178,7 @@ function repairable({ desired, memory, rows, frontends }: ClusterView): number {
   // Detect a release change, during which repair is off: the FE machines then store the earlier unhealthy count.
   const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy !== undefined);
   const isShort =
-    countTabletTargets(rows?.backends ?? []) < desired.default_replication_num || (memory.dead_before?.size ?? 0) > 0;
+    countBackendsAcceptingTablets(rows?.backends ?? []) < desired.default_replication_num ||
+    (memory.dead_before?.size ?? 0) > 0;
   return isHeld || isShort ? 0 : (memory.unhealthy_before ?? 0);
 }

@@ -1,11 +1,11 @@
 import type { ProgressView } from '../report/progress.ts';
-import type { OnProgress } from './contract.ts';
+import type { ProgressCallback } from './contract.ts';
 
 /**
  * Returns a progress callback that adds to each event the time at which its activity began. A run waits for only one
  * thing at a time, so a wait ends when the next one begins, or when the cluster is observed again.
  */
-export function trackProgress(view: ProgressView): OnProgress {
+export function trackProgress(view: ProgressView): ProgressCallback {
   const since = new Map<string, { doing: string; at: number }>();
   const end = (name: string, service: string | null): void => {
     since.delete(name);

@@ -4,7 +4,7 @@ import type { DeployError, Problem } from '../base/error.ts';
  * Returns why machines could not be observed, with several unknown host keys as one problem.
  * @param chosen addresses that the run is about; null for all
  */
-export function unreachedProblems(
+export function unreachedMachineProblems(
   unreached: ReadonlyMap<string, DeployError>,
   chosen: ReadonlySet<string> | null,
 ): Problem[] {

@@ -1,6 +1,6 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
-import { causeInLog } from '../diagnose/diagnose.ts';
+import { diagnoseFromLog } from '../diagnose/diagnose.ts';
 import { exitMayBeTransient, LOG_EXCERPT_MARKER, logExcerpt } from '../diagnose/logs.ts';
 import type { ClusterNode, ClusterView } from '../planner/world/cluster-view.ts';
 import { isTool } from '../planner/world/placement.ts';
@@ -147,7 +147,7 @@ export async function withNodeDiagnosis(
     const row = node.row === null ? 'no row' : `Alive=${node.row.alive} ${node.row.err_msg}`.trimEnd();
     const state = node.container === null ? 'no container' : `${node.container.state}, ${node.container.health}`;
     const log = await fleet.logs(node.host.address, node.service.name).catch(() => '');
-    const found = causeInLog(v, node, log);
+    const found = diagnoseFromLog(v, node, log);
     if (found !== null) causes.push(`${node.key}: ${found.cause} ${found.todo}`);
     const lines = logExcerpt(log);
     detail.push(`${node.key}: ${row}; container ${state}${lines.length > 0 ? LOG_EXCERPT_MARKER : ''}`, ...lines);

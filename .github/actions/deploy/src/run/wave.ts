@@ -1,12 +1,12 @@
 import { DeployError, type Problem } from '../base/error.ts';
 import { unapprovedSteps } from '../planner/plan/approval.ts';
 import { whyStepMustNotStart } from '../planner/plan/refuse-step.ts';
-import { type ClusterView, type MutableRunMemory, rowStartTime } from '../planner/world/cluster-view.ts';
+import { type ClusterView, type MutableRunMemory, reportedStartTime } from '../planner/world/cluster-view.ts';
 import { isRepeatable, type Operation, operationText, rememberOperation } from '../planner/world/operation.ts';
 import { type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey } from '../planner/world/world.ts';
 import { notApprovedProblem } from './approval.ts';
-import { cancelledBefore, GRACE_MS, GracePeriod } from './cancellation.ts';
+import { cancelledBeforeProblem, GRACE_MS, GracePeriod } from './cancellation.ts';
 import type { Fleet, RunPolicy, StepRecord, StepRecordOutcome } from './contract.ts';
 
 interface Wave {
@@ -59,7 +59,7 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
     const last = step.operations.findLast(({ kind }) => kind !== 'sql');
     for (const operation of step.operations) {
       if (problems.length > 0 || signal.aborted) {
-        if (problems.length === 0) problems.push(cancelledBefore(stepTitle(step)));
+        if (problems.length === 0) problems.push(cancelledBeforeProblem(stepTitle(step)));
         return begun ? 'failed' : 'not-begun';
       }
       begun = true;
@@ -87,7 +87,7 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
     if (operation.kind !== 'activate' && operation.kind !== 'restart') return;
     const key = nodeKey(operation.host, operation.service);
     const node = [...v.frontends, ...v.backends].find(one => one.key === key);
-    memory.started[key] = { start_time: node?.row?.alive === true ? rowStartTime(node.row) : null };
+    memory.started[key] = { start_time: node?.row?.alive === true ? reportedStartTime(node.row) : null };
   }
 }
 

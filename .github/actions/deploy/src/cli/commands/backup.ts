@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { backupMetricRules } from '../../features/backup/backup-metrics.ts';
 import { backupListText, listBackups } from '../../features/backup/list-backups.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
-import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
+import { nonEmptyValue, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import { runInTerminal, type TerminalOptions, verbInputFromOptions } from '../run-in-terminal.ts';
 import { verbCommand } from '../verb-command.ts';
 
@@ -29,8 +29,8 @@ export const BACKUP_COMMAND = verbCommand('backup', {
       )
       .option('--dry-run', 'show what would be copied and change nothing')
       .option(...timeoutsOption('lock=3600'))
-      .option(...OPTION.details)
-      .option(...OPTION.jsonReport),
+      .option(...SHARED_OPTIONS.details)
+      .option(...SHARED_OPTIONS.jsonReport),
   run: backup,
 });
 

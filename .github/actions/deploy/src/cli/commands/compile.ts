@@ -1,6 +1,6 @@
 import { compileOrWatch } from '#compiler/command/compile-command.ts';
 import type { CommandDefinition } from '../command.ts';
-import { OPTION } from '../options.ts';
+import { SHARED_OPTIONS } from '../options.ts';
 
 export const COMPILE_COMMAND: CommandDefinition = {
   name: 'compile',
@@ -10,7 +10,7 @@ export const COMPILE_COMMAND: CommandDefinition = {
   clusters: 'each',
   options: command =>
     command
-      .option(...OPTION.cluster)
+      .option(...SHARED_OPTIONS.cluster)
       .option('--out <folder>', 'the compiled folder', 'generated')
       .option('--check', 'write nothing; show what is stale, exit 2 when something is')
       .option('--json', 'diagnostics as JSON')

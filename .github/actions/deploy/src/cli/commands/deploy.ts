@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { $ } from 'zx/core';
-import { compileNow } from '#compiler/command/compile-command.ts';
+import { compileWithBriefOutput } from '#compiler/command/compile-command.ts';
 import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { mysqlCommand } from '#compiler/emit/mysql-command.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
-import { visibleText } from '../../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
-import { ownerFiles } from '../../features/install/owner-files.ts';
+import { userOwnedStarterFiles } from '../../features/install/owner-files.ts';
 import { MACHINE_CONDITIONS } from '../../planner/conditions/all-conditions.ts';
 import { virtualIpOf } from '../../planner/world/virtual-ip.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
@@ -66,7 +66,7 @@ async function sayWhereToConnect({ generated }: TerminalOptions): Promise<void> 
 /** Compiles cluster.yaml and learns host keys where a deploy would be refused without that. A person may say no. */
 async function prepareCheckout(options: TerminalOptions): Promise<void> {
   const { cluster, generated, knownHosts } = options;
-  if (await wantsCompile(cluster, generated)) compileNow({ cluster, out: generated });
+  if (await wantsCompile(cluster, generated)) compileWithBriefOutput({ cluster, out: generated });
   const desired = await nullOnDeployError(readDesiredState(generated));
   if (desired === null) return;
   const known = await readKnownHosts(knownHosts);
@@ -155,11 +155,15 @@ async function commit(
   const top = isNew ? (enclosingClusterFolder(folder)?.top ?? folder) : folder;
   // A key with a passphrase, or a hook, may ask the person.
   const git = $({ cwd: top, nothrow: true, quiet: true, stdio: ['inherit', 'pipe', 'pipe'] });
-  const own = isNew ? ['.github', ...ownerFiles('').keys()].map(path => join(top, path)).filter(existsSync) : [];
+  const own = isNew
+    ? ['.github', ...userOwnedStarterFiles('').keys()].map(path => join(top, path)).filter(existsSync)
+    : [];
   const all = [...new Set([...files, ...own])];
   // Workflows deploy the branch main. An older git has no `--initial-branch`.
   if (isNew) await git`git init -q && git symbolic-ref HEAD refs/heads/main`;
   const added = await git`git add -- ${all}`;
   const done = added.exitCode === 0 ? await git`git commit -q -m ${subject} -- ${all}` : added;
-  return done.exitCode === 0 ? null : `git: ${visibleText(done.stderr.trim().split('\n').slice(0, 4).join(' '))}\n`;
+  return done.exitCode === 0
+    ? null
+    : `git: ${escapeControlCharacters(done.stderr.trim().split('\n').slice(0, 4).join(' '))}\n`;
 }

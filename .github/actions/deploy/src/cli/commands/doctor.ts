@@ -25,7 +25,7 @@ import {
   passedCheckLines,
 } from '../../report/doctor-report.ts';
 import { wrapText } from '../../report/terminal-text.ts';
-import { type Examination, MachineExaminer } from '../../run/examine.ts';
+import { type MachineCheckResults, MachineExaminer } from '../../run/examine.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
 import { checkGitHubSettings, gitHubSetupSteps } from '../github-settings.ts';
@@ -69,7 +69,7 @@ const exitCode = (all: readonly MachineCheck[]): number => (all.some(({ level })
  */
 async function doctor(options: DoctorOptions): Promise<number> {
   if (options.github === true) return printGitHubChecks(options);
-  const here = await checkCheckout(options);
+  const here = await checkLocalSetup(options);
   const blocked = here.some(one => one.level === 'fail' && BLOCKING_CHECKS.has(one.check));
   const seen = blocked ? null : await examineAndFix(options);
   const there = seen === null ? [] : machineChecks(seen);
@@ -100,13 +100,13 @@ async function doctor(options: DoctorOptions): Promise<number> {
   return exitCode(all);
 }
 
-const placeOfData = ({ machines }: Examination): string[] => {
+const placeOfData = ({ machines }: MachineCheckResults): string[] => {
   const seen = new Map(machines.map(({ host, machine }) => [host.address, machine]));
   const hosts = machines.map(({ host }) => host);
   return describeDataFolders(hosts, address => seen.get(address)).flatMap(text => wrapText(text, 0));
 };
 
-function fixable(seen: Examination): string[] {
+function fixable(seen: MachineCheckResults): string[] {
   const lacking = fixableProblems(seen);
   if (lacking.length === 0) return [];
   const count = new Set(lacking.map(({ found }) => found.name)).size;
@@ -115,7 +115,7 @@ function fixable(seen: Examination): string[] {
 }
 
 /** Examines the machines, and with `--fix` prepares them. */
-async function examineAndFix(options: DoctorOptions): Promise<Examination> {
+async function examineAndFix(options: DoctorOptions): Promise<MachineCheckResults> {
   const examiner = new MachineExaminer(
     await prepareRunWithoutSql(await verbInputFromOptions('status', options), process.env),
   );
@@ -129,8 +129,8 @@ async function examineAndFix(options: DoctorOptions): Promise<Examination> {
   }
 }
 
-function machineChecks({ machines, unreached }: Examination): DoctorCheck[] {
-  // `checkCheckout` already reports unknown host keys, once for all machines.
+function machineChecks({ machines, unreached }: MachineCheckResults): DoctorCheck[] {
+  // `checkLocalSetup` already reports unknown host keys, once for all machines.
   const silent = [...unreached].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
   return [
     ...silent.map(([host, { problem }]): DoctorCheck => {
@@ -218,7 +218,7 @@ const KEY = 'private key';
 const BLOCKING_CHECKS: ReadonlySet<string> = new Set([COMPILES, KEY]);
 
 /** Runs the checks that need no machine. */
-export async function checkCheckout(options: TerminalOptions): Promise<MachineCheck[]> {
+export async function checkLocalSetup(options: TerminalOptions): Promise<MachineCheck[]> {
   const found: MachineCheck[] = [];
   const trial = async (check: string, work: () => Promise<string>): Promise<void> => {
     try {

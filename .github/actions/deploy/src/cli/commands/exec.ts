@@ -1,9 +1,9 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
-import { visibleLine } from '../../base/safe-text/visible.ts';
+import { escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { allServicesOf } from '../../planner/world/placement.ts';
-import { runAttached, stopAttached } from '../../remote/machine/attached.ts';
+import { runStreamedCommand, stopStreamedCommand } from '../../remote/machine/attached.ts';
 import type { StreamedCommand } from '../../remote/ssh/connection.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { addressRangeText } from '../../report/addresses.ts';
@@ -11,7 +11,7 @@ import { mergeNotes, problemNote } from '../../report/note.ts';
 import { noteInLog } from '../../report/note-log.ts';
 import { type ClusterAccessOptions, findTargetMachines, openUserPool, type TargetMachine } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
-import { ADDRESS_HELP, nonEmptyValue, OPTION, withAddressLoginOptions } from '../options.ts';
+import { ADDRESS_OPTION_HELP, nonEmptyValue, SHARED_OPTIONS, withAddressLoginOptions } from '../options.ts';
 import { LineSplitter, writeWithBackpressure } from '../output.ts';
 
 export const EXEC_COMMAND: CommandDefinition = {
@@ -29,12 +29,12 @@ export const EXEC_COMMAND: CommandDefinition = {
       command
         .argument('<command...>', 'a text for the remote shell in quotes, or a program and its arguments')
         .passThroughOptions()
-        .option(...OPTION.hosts)
+        .option(...SHARED_OPTIONS.hosts)
         .option('--service <name>', 'in the container of this service: starrocks-fe, starrocks-be …', nonEmptyValue)
-        .option(...OPTION.generated)
-        .option(...OPTION.knownHosts)
-        .option(...OPTION.identity)
-        .option('--address <address>', ADDRESS_HELP),
+        .option(...SHARED_OPTIONS.generated)
+        .option(...SHARED_OPTIONS.knownHosts)
+        .option(...SHARED_OPTIONS.identity)
+        .option('--address <address>', ADDRESS_OPTION_HELP),
     ),
   run: exec,
 };
@@ -62,7 +62,7 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   const stop = () => {
     // A second Ctrl-C ends this program.
     process.stderr.write('The command is told to stop. Press Ctrl-C again to leave it alone.\n');
-    for (const one of running) stopAttached(one);
+    for (const one of running) stopStreamedCommand(one);
   };
   process.once('SIGINT', stop);
   const columns = Math.max(...machines.map(({ access }) => access.address.length));
@@ -96,11 +96,11 @@ interface Task {
 }
 
 async function outcomeOn({ access }: TargetMachine, { reach, running, name, command }: Task): Promise<Outcome> {
-  const out = new LineSplitter(line => writeWithBackpressure(process.stdout, `${name}  ${visibleLine(line)}\n`));
-  const err = new LineSplitter(line => writeWithBackpressure(process.stderr, `${name}  ${visibleLine(line)}\n`));
+  const out = new LineSplitter(line => writeWithBackpressure(process.stdout, `${name}  ${escapeOutputLine(line)}\n`));
+  const err = new LineSplitter(line => writeWithBackpressure(process.stderr, `${name}  ${escapeOutputLine(line)}\n`));
   try {
     const connection = await reach.connect(access);
-    const begun = await runAttached(
+    const begun = await runStreamedCommand(
       connection,
       { command, sudo: access.sudo, life: 'free' },
       { stdout: out, stderr: err },

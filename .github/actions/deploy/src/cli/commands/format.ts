@@ -1,6 +1,6 @@
 import { formatClusterFile } from '#compiler/command/format-command.ts';
 import type { CommandDefinition } from '../command.ts';
-import { OPTION } from '../options.ts';
+import { SHARED_OPTIONS } from '../options.ts';
 
 export const FORMAT_COMMAND: CommandDefinition = {
   name: 'format',
@@ -14,7 +14,7 @@ export const FORMAT_COMMAND: CommandDefinition = {
   clusters: 'each',
   options: command =>
     command
-      .option(...OPTION.cluster)
+      .option(...SHARED_OPTIONS.cluster)
       .option('--check', 'write nothing; show what would change, exit 2 when something would'),
   run: formatClusterFile,
 };

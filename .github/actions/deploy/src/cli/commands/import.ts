@@ -17,7 +17,7 @@ import { canAsk } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys, readProjectAndUserKnownHosts, scanAndConfirmHostKeys } from '../host-keys.ts';
 import { FIRST_CONTACT_TIMEOUT_S } from '../new-cluster.ts';
-import { withLookOptions } from '../options.ts';
+import { withInspectionLoginOptions } from '../options.ts';
 import { terminalColour } from '../run-in-terminal.ts';
 import { inspectCluster, type LookOptions } from './look.ts';
 
@@ -34,7 +34,7 @@ export const IMPORT_COMMAND: CommandDefinition = {
   ],
   clusters: 'new',
   options: command =>
-    withLookOptions(
+    withInspectionLoginOptions(
       command
         .argument('[files...]', 'app.env of each host; starrocks-fe.env and starrocks-be.env beside it give the ports')
         .option('--version <release>', 'the StarRocks release that runs there, such as 4.1.8')

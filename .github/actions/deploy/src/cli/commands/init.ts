@@ -13,13 +13,18 @@ import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
-import { visibleText } from '../../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { shellQuote } from '../../base/shell-text.ts';
-import { newClusterYaml, ownerFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
-import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from '../../features/install/program-files.ts';
+import { newClusterYaml, userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
+import {
+  PROGRAM_PATH,
+  SCHEMA_PATH,
+  UPDATE_SOURCE_FILE_PATH,
+  updateSourceFileText,
+} from '../../features/install/program-files.ts';
 import { readBytesIfExists } from '../../features/install/read-if-exists.ts';
 import type { TextsByPath } from '../../features/install/release.ts';
-import { NO_ORIGIN_HINT } from '../../features/install/repository-update.ts';
+import { UNKNOWN_UPDATE_SOURCE_HINT } from '../../features/install/repository-update.ts';
 import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../features/install/running-program.ts';
 import { KNOWN_HOSTS_FILE } from '../../remote/repository/known-hosts-file.ts';
 import {
@@ -69,36 +74,37 @@ async function init(folder: string, options: InitOptions): Promise<number> {
   const text = described === null ? decodeText(own ?? Buffer.of()) : newClusterYaml(described.cluster);
   const origin = await runningProgramOrigin();
   const files: TextsByPath = new Map([
-    ...ownerFiles(nameOf(text)),
+    ...userOwnedStarterFiles(nameOf(text)),
     // VS Code and the editors that were made from it set this in their terminals.
     ...(process.env['TERM_PROGRAM'] === 'vscode' ? vsCodeFiles() : []),
     ...Object.entries(workflows),
     ...Object.entries(action),
     [PROGRAM_PATH, readFileSync(runningProgramPath(), 'utf8')],
-    ...(origin === null ? [] : [[ORIGIN_PATH, originFileText(origin)] as const]),
+    ...(origin === null ? [] : [[UPDATE_SOURCE_FILE_PATH, updateSourceFileText(origin)] as const]),
   ]);
   const missing = [...(own === null ? [[CLUSTER, text] as const] : []), ...missingFiles(folder, files)];
   if (missing.length === 0) {
-    printLine(`${visibleText(resolve(folder))} has all files already.`);
+    printLine(`${escapeControlCharacters(resolve(folder))} has all files already.`);
     return 0;
   }
   await warnBelowTop(folder);
   if (own !== null) printLine(`${CLUSTER} is there and stays as it is.`);
   const bytes = missing.reduce((sum, [, wanted]) => sum + Buffer.byteLength(wanted), 0);
   if (options.dryRun === true) {
-    printLine(`New files in ${visibleText(resolve(folder))}:`);
+    printLine(`New files in ${escapeControlCharacters(resolve(folder))}:`);
     for (const [path, wanted] of missing) printLine(`  ${size(Buffer.byteLength(wanted)).padStart(8)}  ${path}`);
     return 0;
   }
   if (own === null) printLine(`\n${text.slice(text.indexOf('\ncluster:') + 1)}`);
   const what = `${CLUSTER}, which is yours, the workflows, and this program with its manuals (${size(bytes)})`;
-  printLine(`${visibleText(resolve(folder))} gets ${plural(missing.length, 'file')}: ${what}.`);
+  printLine(`${escapeControlCharacters(resolve(folder))} gets ${plural(missing.length, 'file')}: ${what}.`);
   if (!(await confirmWriting(options, 'Write them?', isEmpty ? 'yes' : 'no'))) return 1;
   for (const [path, wanted] of missing) writeFileAtomically(join(folder, path), wanted);
   const { hostKeys = [] } = described ?? {};
   if (hostKeys.length > 0) await addHostKeys(join(folder, KNOWN_HOSTS_FILE), hostKeys);
   printLine(nextSteps(folder));
-  if (origin === null && readBytesIfExists(join(folder, ORIGIN_PATH)) === null) printLine(`\n${NO_ORIGIN_HINT}`);
+  if (origin === null && readBytesIfExists(join(folder, UPDATE_SOURCE_FILE_PATH)) === null)
+    printLine(`\n${UNKNOWN_UPDATE_SOURCE_HINT}`);
   return 0;
 }
 
@@ -112,7 +118,7 @@ function missingFiles(folder: string, files: TextsByPath): (readonly [string, st
   if (inTheWay.length > 0)
     throw new DeployError({
       code: 'E_IN_THE_WAY',
-      message: `${inTheWay.map(({ path }) => visibleText(join(folder, path))).join(', ')} would be written over. Nothing was written.`,
+      message: `${inTheWay.map(({ path }) => escapeControlCharacters(join(folder, path))).join(', ')} would be written over. Nothing was written.`,
       hint: 'Choose an empty folder: starrocks-ha init FOLDER. To get a newer release of this program, run `npm run update`.',
     });
   return found.filter(({ there }) => there === null).map(({ path, text }) => [path, text]);

@@ -5,14 +5,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { DeployError } from '../../base/error.ts';
 import { createRedactor } from '../../base/safe-text/redact.ts';
-import { visibleLine, visibleText } from '../../base/safe-text/visible.ts';
+import { escapeControlCharacters, escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { minifyScript, shellQuote } from '../../base/shell-text.ts';
 import { allServicesOf } from '../../planner/world/placement.ts';
-import { runAttached, stopAttached } from '../../remote/machine/attached.ts';
+import { runStreamedCommand, stopStreamedCommand } from '../../remote/machine/attached.ts';
 import followScript from '../../remote/machine/follow.sh';
 import { inventoryMachines } from '../../remote/machine/inventory.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
-import { maskedValues } from '../../remote/repository/secrets.ts';
+import { secretValuesToMask } from '../../remote/repository/secrets.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { problemText } from '../../report/note-log.ts';
 import { reportJson } from '../../report/run-report.ts';
@@ -24,7 +24,7 @@ import {
   type TargetMachine,
   trustedHostKeys,
 } from '../cluster-access.ts';
-import { ADDRESS_HELP, nonEmptyValue, withAddressLoginOptions, withReportOptions } from '../options.ts';
+import { ADDRESS_OPTION_HELP, nonEmptyValue, withAddressLoginOptions, withReportOptions } from '../options.ts';
 import { LineSplitter, writeWithBackpressure } from '../output.ts';
 import { exitCodeOfReport, runWithProgress, type TerminalOptions } from '../run-in-terminal.ts';
 import { loadUserKeys } from '../user-keys.ts';
@@ -72,7 +72,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
   // The reader has closed the pipe (`| head`).
   process.stdout.once('close', stop);
   const redacted = createRedactor(
-    options.address === undefined ? maskedValues(await readDesiredState(options.generated), process.env) : [],
+    options.address === undefined ? secretValuesToMask(await readDesiredState(options.generated), process.env) : [],
   );
   const text = options.grep?.toLowerCase() ?? '';
   const keep = (line: string) => (line.toLowerCase().includes(text) ? redacted(line) : null);
@@ -118,7 +118,7 @@ async function discoverLogs(machines: readonly TargetMachine[], options: FollowO
   return machines.flatMap(machine => {
     const answer = seen[machine.access.address];
     if (answer?.known !== true) {
-      process.stderr.write(`${machine.access.address}: ${visibleText(answer?.reason ?? 'not asked')}\n`);
+      process.stderr.write(`${machine.access.address}: ${escapeControlCharacters(answer?.reason ?? 'not asked')}\n`);
       return [];
     }
     return answer.value.nodes.map(({ kind, container, home }) => {
@@ -159,7 +159,7 @@ async function follow(source: LogSource, { reach, signal, label, keep }: Reading
       if (seen.size > REMEMBERED_LINES) for (const old of [...seen].slice(0, REMEMBERED_LINES / 2)) seen.delete(old);
     }
     const kept = keep(text);
-    return kept === null ? undefined : writeWithBackpressure(process.stdout, `${label}  ${visibleLine(kept)}\n`);
+    return kept === null ? undefined : writeWithBackpressure(process.stdout, `${label}  ${escapeOutputLine(kept)}\n`);
   };
   for (let isLost = false, hasRead = false; ; ) {
     const lines = new LineSplitter(take);
@@ -167,7 +167,7 @@ async function follow(source: LogSource, { reach, signal, label, keep }: Reading
       const { access } = source.machine;
       const command = last === '' ? source.command('--tail', String(INITIAL_LINES)) : source.command('--since', last);
       const connection = await reach.connect(access);
-      const running = await runAttached(
+      const running = await runStreamedCommand(
         connection,
         { command, sudo: access.sudo, life: 'tied' },
         { stdout: lines, stderr: lines },
@@ -175,7 +175,7 @@ async function follow(source: LogSource, { reach, signal, label, keep }: Reading
       if (isLost) say('connected again');
       isLost = false;
       hasRead = true;
-      const stop = () => stopAttached(running);
+      const stop = () => stopStreamedCommand(running);
       signal.addEventListener('abort', stop);
       await Promise.race([running.exitCode, aborted(signal)]).finally(() => signal.removeEventListener('abort', stop));
     } catch (error) {
@@ -184,7 +184,8 @@ async function follow(source: LogSource, { reach, signal, label, keep }: Reading
         process.stderr.write(`${problemText(error.problem)}\n`);
         return hasRead;
       }
-      if (!isLost && !signal.aborted) say(`${visibleText(error.problem.message)} Trying again until Ctrl-C.`);
+      if (!isLost && !signal.aborted)
+        say(`${escapeControlCharacters(error.problem.message)} Trying again until Ctrl-C.`);
       isLost = true;
     }
     if (signal.aborted) return hasRead;
@@ -224,7 +225,9 @@ export const LOGS_COMMAND = verbCommand('logs', {
         .option('--out <folder>', 'write them there instead of printing them')
         .option('--grep <text>', 'only lines with this text, in upper or lower case', nonEmptyValue)
         .addOption(new Option('--follow', 'print new lines until Ctrl-C').conflicts(['out', 'json']))
-        .addOption(new Option('--address <address>', `follow those of ${ADDRESS_HELP}`).conflicts(['out', 'json'])),
+        .addOption(
+          new Option('--address <address>', `follow those of ${ADDRESS_OPTION_HELP}`).conflicts(['out', 'json']),
+        ),
     ),
   run: logs,
 });
@@ -251,13 +254,13 @@ async function logs(options: LogsOptions): Promise<number> {
     if (options.out !== undefined) await write(options.out, name, text);
     const shown =
       options.out === undefined
-        ? `==> ${name} <==\n${text.split('\n').map(visibleLine).join('\n')}`
+        ? `==> ${name} <==\n${text.split('\n').map(escapeOutputLine).join('\n')}`
         : join(options.out, name);
     if (options.json !== true) process.stdout.write(`${shown}\n`);
   }
   // Problems go to standard error, because a program may read the logs.
   for (const problem of report.problems) process.stderr.write(`${problemText(problem)}\n`);
-  process.stderr.write(`${visibleText(runVerdict(report))}\n`);
+  process.stderr.write(`${escapeControlCharacters(runVerdict(report))}\n`);
   return exitCodeOfReport(report);
 }
 

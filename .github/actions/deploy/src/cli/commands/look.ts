@@ -12,7 +12,7 @@ import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { parseFeAddress, withPasswordPrompt } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { readProjectAndUserKnownHosts } from '../host-keys.ts';
-import { withLookOptions } from '../options.ts';
+import { withInspectionLoginOptions } from '../options.ts';
 import { runInTerminal, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
 import { loadUserKeys } from '../user-keys.ts';
 
@@ -28,7 +28,7 @@ export const LOOK_COMMAND: CommandDefinition = {
   ],
   clusters: 'each',
   options: command =>
-    withLookOptions(command)
+    withInspectionLoginOptions(command)
       .argument(
         '[address]',
         'an FE: ADDRESS, or ADDRESS:QUERY_PORT; default: the cluster of cluster.yaml, as `status` shows it',

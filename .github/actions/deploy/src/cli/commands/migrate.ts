@@ -8,17 +8,22 @@ import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
-import { visibleText } from '../../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { type Migration, planMigration } from '../../features/install/migration.ts';
-import { ownerFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
-import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from '../../features/install/program-files.ts';
+import { userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
+import {
+  PROGRAM_PATH,
+  SCHEMA_PATH,
+  UPDATE_SOURCE_FILE_PATH,
+  updateSourceFileText,
+} from '../../features/install/program-files.ts';
 import { readBytesIfExists } from '../../features/install/read-if-exists.ts';
 import type { TextsByPath } from '../../features/install/release.ts';
 import {
-  compileWithProgram,
+  compileWithNewRelease,
   isFromTemplate,
-  NO_ORIGIN_HINT,
-  reviewWithProgram,
+  reviewWithNewRelease,
+  UNKNOWN_UPDATE_SOURCE_HINT,
   workflowPatch,
 } from '../../features/install/repository-update.ts';
 import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../features/install/running-program.ts';
@@ -52,7 +57,11 @@ const lines = (text: string): string[] => text.split('\0').filter(line => line !
 async function migrate(options: MigrateOptions): Promise<number> {
   const release = runningRelease();
   await checkRepository();
-  const wanted = new Map([...ownerFiles(checkClusters()), ...vsCodeFiles(), ...Object.entries(release.workflows)]);
+  const wanted = new Map([
+    ...userOwnedStarterFiles(checkClusters()),
+    ...vsCodeFiles(),
+    ...Object.entries(release.workflows),
+  ]);
   const there = await trackedFiles();
   const plan = planMigration({
     there,
@@ -65,8 +74,8 @@ async function migrate(options: MigrateOptions): Promise<number> {
   if (options.dryRun === true) return 2;
   if (!(await confirmWriting(options, 'Do this?'))) return 1;
   await apply(plan);
-  printLine(`\n${(await compileWithProgram(PROGRAM_PATH, '.')).trimEnd()}\n`);
-  const { said, refused } = await reviewWithProgram(PROGRAM_PATH);
+  printLine(`\n${(await compileWithNewRelease(PROGRAM_PATH, '.')).trimEnd()}\n`);
+  const { said, refused } = await reviewWithNewRelease(PROGRAM_PATH);
   printLine(said);
   printLine('\nNothing is committed or deployed yet. Look at it, then: git add --all && git commit');
   return refused ? 1 : 0;
@@ -159,7 +168,7 @@ async function copiedByGitHub(): Promise<TemplateCommit | null> {
 
 function overview({ remove, write, aside, workflows, stay, lost }: Migration, there: TextsByPath): string {
   const list = (title: string, all: readonly string[]): string[] =>
-    all.length === 0 ? [] : ['', title, ...all.map(one => `  ${visibleText(one)}`)];
+    all.length === 0 ? [] : ['', title, ...all.map(one => `  ${escapeControlCharacters(one)}`)];
   return [
     `Removes ${plural(remove.length, 'file')} of the template, which nobody has changed. Git keeps them.`,
     `Writes the program, its manuals, and ${[...write.keys()].filter(path => !path.startsWith('.github/actions/')).join(', ')}.`,
@@ -177,7 +186,7 @@ function overview({ remove, write, aside, workflows, stay, lost }: Migration, th
       `${path} was changed here, so it stays. These lines differ from those of this release:`,
       ...workflowPatch({ path, from: there.get(path) ?? '', to })
         .split('\n')
-        .map(visibleText),
+        .map(escapeControlCharacters),
     ]),
   ].join('\n');
 }
@@ -190,8 +199,8 @@ async function apply({ remove, write, aside }: Migration): Promise<void> {
   for (const [path, text] of write) writeFileAtomically(path, text);
   writeFileAtomically(PROGRAM_PATH, program);
   const origin = await runningProgramOrigin();
-  if (origin !== null) writeFileAtomically(ORIGIN_PATH, originFileText(origin));
-  else printLine(`\n${NO_ORIGIN_HINT}`);
+  if (origin !== null) writeFileAtomically(UPDATE_SOURCE_FILE_PATH, updateSourceFileText(origin));
+  else printLine(`\n${UNKNOWN_UPDATE_SOURCE_HINT}`);
   for (const path of [...findClusters('.').map(({ file }) => file), '.vscode/settings.json']) moveSchema(path);
   await lockPackages();
 }

@@ -1,4 +1,4 @@
-import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
+import { nonEmptyValue, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import { verbCommand } from '../verb-command.ts';
 
 export const PASSWORD_COMMAND = verbCommand('password', {
@@ -11,9 +11,9 @@ export const PASSWORD_COMMAND = verbCommand('password', {
         'environment variable with the new password; default: that of the old one with _NEW behind it',
         nonEmptyValue,
       )
-      .option(...OPTION.dryRun)
-      .option(...OPTION.yes)
+      .option(...SHARED_OPTIONS.dryRun)
+      .option(...SHARED_OPTIONS.yes)
       .option(...timeoutsOption('lock=60'))
-      .option(...OPTION.reason)
-      .option(...OPTION.jsonReport),
+      .option(...SHARED_OPTIONS.reason)
+      .option(...SHARED_OPTIONS.jsonReport),
 });

@@ -10,7 +10,7 @@ import { rewritePorts, type WantedPorts } from '#compiler/ports/rewrite.ts';
 import type { BePorts, FePorts } from '#compiler/schema/cluster-yaml.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
-import { evaluateCondition, refusalsOfResults } from '../../planner/conditions/condition.ts';
+import { blockingConditionProblems, evaluateCondition } from '../../planner/conditions/condition.ts';
 import { isUndeployedMachine, PORTS_ARE_FREE } from '../../planner/conditions/ports.ts';
 import { openedPorts } from '../../planner/world/placement.ts';
 import { observeCommand, parseObservation } from '../../remote/machine/observation.ts';
@@ -21,7 +21,7 @@ import type { SshConnection } from '../../remote/ssh/connection.ts';
 import { problemText } from '../../report/note-log.ts';
 import { openUserPool } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
-import { OPTION } from '../options.ts';
+import { SHARED_OPTIONS } from '../options.ts';
 
 export const PORTS_COMMAND: CommandDefinition = {
   name: 'ports',
@@ -34,10 +34,10 @@ export const PORTS_COMMAND: CommandDefinition = {
   ],
   options: command =>
     command
-      .option(...OPTION.generated)
-      .option(...OPTION.cluster)
-      .option(...OPTION.knownHosts)
-      .option(...OPTION.identity),
+      .option(...SHARED_OPTIONS.generated)
+      .option(...SHARED_OPTIONS.cluster)
+      .option(...SHARED_OPTIONS.knownHosts)
+      .option(...SHARED_OPTIONS.identity),
   run: ports,
 };
 
@@ -112,7 +112,7 @@ export async function readTakenPorts(
       machine,
       fleet: { desired: cluster, machines: new Map() },
     });
-    return { problems: found === null ? [] : refusalsOfResults(host.address, [found]) };
+    return { problems: found === null ? [] : blockingConditionProblems(host.address, [found]) };
   }
   const { stdout } = await connection.exec(LISTENING, limits);
   const lines = stdout.split('\n');

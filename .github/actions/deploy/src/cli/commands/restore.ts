@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { DeployError } from '../../base/error.ts';
 import { backupContentsText, listBackups } from '../../features/backup/list-backups.ts';
 import { canAsk } from '../ask.ts';
-import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
+import { nonEmptyValue, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import {
   confirmAndRun,
   exitCodeOfReport,
@@ -40,10 +40,10 @@ export const RESTORE_COMMAND = verbCommand('restore', {
         ),
       )
       .option('--dry-run', 'show what would come back and change nothing')
-      .option(...OPTION.yes)
+      .option(...SHARED_OPTIONS.yes)
       .option(...timeoutsOption('lock=3600'))
-      .option(...OPTION.details)
-      .option(...OPTION.jsonReport),
+      .option(...SHARED_OPTIONS.details)
+      .option(...SHARED_OPTIONS.jsonReport),
   run: restoreWhat,
 });
 

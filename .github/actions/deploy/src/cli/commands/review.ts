@@ -2,7 +2,7 @@ import { runProgram } from '../../base/run-program.ts';
 import { reviewAgainstCommit } from '../../remote/repository/compare-commits.ts';
 import { reviewScreen } from '../../report/run-screen.ts';
 import type { CommandDefinition } from '../command.ts';
-import { OPTION } from '../options.ts';
+import { SHARED_OPTIONS } from '../options.ts';
 import { terminalColour } from '../run-in-terminal.ts';
 
 export const REVIEW_COMMAND: CommandDefinition = {
@@ -14,9 +14,9 @@ export const REVIEW_COMMAND: CommandDefinition = {
   options: command =>
     command
       .option('--base <commit>', 'the commit whose generated/ the machines are taken to run', 'HEAD')
-      .option(...OPTION.generated)
-      .option(...OPTION.cluster)
-      .option(...OPTION.knownHosts),
+      .option(...SHARED_OPTIONS.generated)
+      .option(...SHARED_OPTIONS.cluster)
+      .option(...SHARED_OPTIONS.knownHosts),
   run: reviewInTerminal,
 };
 

@@ -4,7 +4,7 @@ import { plural } from '#compiler/diagnostics/wording.ts';
 import { encodingOf } from '#compiler/source/decode.ts';
 import { lineNumberAt } from '#compiler/source/span.ts';
 import { DeployError } from '../../base/error.ts';
-import { visibleLine } from '../../base/safe-text/visible.ts';
+import { escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
@@ -22,7 +22,7 @@ import {
   withPasswordPrompt,
 } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
-import { ADDRESS_HELP, OPTION, USER_HELP } from '../options.ts';
+import { ADDRESS_OPTION_HELP, SHARED_OPTIONS, USER_OPTION_HELP } from '../options.ts';
 import { printNotice, writeWithBackpressure } from '../output.ts';
 
 export const SQL_COMMAND: CommandDefinition = {
@@ -34,11 +34,11 @@ export const SQL_COMMAND: CommandDefinition = {
     command
       .argument('[statement...]', 'statements, separated by semicolons')
       .option('--json', 'rows as JSON: an array for each statement; otherwise tabs separate the values')
-      .option(...OPTION.generated)
-      .option(...OPTION.knownHosts)
-      .option(...OPTION.identity)
-      .option('--address <address>', `${ADDRESS_HELP}; without SSH`)
-      .option('--user <name>', USER_HELP),
+      .option(...SHARED_OPTIONS.generated)
+      .option(...SHARED_OPTIONS.knownHosts)
+      .option(...SHARED_OPTIONS.identity)
+      .option('--address <address>', `${ADDRESS_OPTION_HELP}; without SSH`)
+      .option('--user <name>', USER_OPTION_HELP),
   run: sql,
 };
 
@@ -250,7 +250,8 @@ const print = async (text: string): Promise<void> => writeWithBackpressure(proce
 
 /** Returns the text of an error of StarRocks or of a DeployError. @throws any other error, because that is a bug */
 function sqlErrorText(error: unknown): string {
-  if (error instanceof StatementError) return `${error.message.trimEnd().split('\n').map(visibleLine).join('\n')}\n`;
+  if (error instanceof StatementError)
+    return `${error.message.trimEnd().split('\n').map(escapeOutputLine).join('\n')}\n`;
   if (error instanceof DeployError) return `${problemText(error.problem)}\n`;
   throw error;
 }

@@ -11,7 +11,7 @@ import { fetchHostKey } from '../../remote/ssh/host-key.ts';
 import type { HostKey, KnownHosts } from '../../remote/ssh/known-hosts.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys, scanAndConfirmHostKeys } from '../host-keys.ts';
-import { OPTION } from '../options.ts';
+import { SHARED_OPTIONS } from '../options.ts';
 import { loadUserKeys } from '../user-keys.ts';
 
 export const TRUST_COMMAND: CommandDefinition = {
@@ -21,8 +21,8 @@ export const TRUST_COMMAND: CommandDefinition = {
   npmScript: [{ does: "shows the machines' host keys, and saves those that you confirm" }],
   options: command =>
     command
-      .option(...OPTION.generated)
-      .option(...OPTION.cluster)
+      .option(...SHARED_OPTIONS.generated)
+      .option(...SHARED_OPTIONS.cluster)
       .option('--known-hosts <file>', 'where they are written', KNOWN_HOSTS_FILE)
       .option('--identity <file>', 'private key for bastions; default: as for every other command')
       .option('--yes', 'do not ask, because you have compared the fingerprints'),

@@ -1,9 +1,9 @@
-import { visibleText } from '../../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { PROGRAM_PATH } from '../../features/install/program-files.ts';
 import {
   type PreparedUpdate,
   prepareUpdate,
-  reviewWithProgram,
+  reviewWithNewRelease,
   workflowPatch,
 } from '../../features/install/repository-update.ts';
 import { releaseForUpdate } from '../../features/install/running-program.ts';
@@ -59,7 +59,7 @@ async function update(source: string, options: UpdateOptions): Promise<number> {
     if (options.dryRun === true) return 2;
     if (!(await confirmWriting(options, 'Update?'))) return 1;
     printLine(`\n${(await found.apply()).trimEnd()}\n`);
-    const { said, refused } = await reviewWithProgram(PROGRAM_PATH);
+    const { said, refused } = await reviewWithNewRelease(PROGRAM_PATH);
     printLine(said);
     printLine('\nNothing is deployed yet. Look at `git diff`, and commit it.');
     return refused ? 1 : 0;
@@ -71,13 +71,15 @@ async function update(source: string, options: UpdateOptions): Promise<number> {
 function overview({ from, to, checked, notes, plan }: PreparedUpdate): string {
   const files = [...plan.write.keys(), ...plan.remove.map(path => `${path} (removed)`)];
   return [
-    `starrocks-ha ${visibleText(from)} → ${visibleText(to)}${checked === '' ? '' : ` (${visibleText(checked)})`}`,
-    ...(notes === '' ? [] : ['', ...notes.split('\n').map(visibleText)]),
-    ...(files.length === 0 ? [] : ['', 'Files besides the program:', ...files.map(path => `  ${visibleText(path)}`)]),
+    `starrocks-ha ${escapeControlCharacters(from)} → ${escapeControlCharacters(to)}${checked === '' ? '' : ` (${escapeControlCharacters(checked)})`}`,
+    ...(notes === '' ? [] : ['', ...notes.split('\n').map(escapeControlCharacters)]),
+    ...(files.length === 0
+      ? []
+      : ['', 'Files besides the program:', ...files.map(path => `  ${escapeControlCharacters(path)}`)]),
     ...plan.byHand.flatMap(one => [
       '',
-      `warning: ${visibleText(one.path)} was changed here, so it stays as it is. The release changes these lines:`,
-      ...workflowPatch(one).split('\n').map(visibleText),
+      `warning: ${escapeControlCharacters(one.path)} was changed here, so it stays as it is. The release changes these lines:`,
+      ...workflowPatch(one).split('\n').map(escapeControlCharacters),
     ]),
   ].join('\n');
 }

@@ -6,12 +6,12 @@ import { isJobRunning } from '../../remote/starrocks/running-jobs.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { prepareRun } from '../../run/prepare-run.ts';
 import type { RunOptions } from '../../run/run-state.ts';
-import { BucketRun, type BucketRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
+import { BackupOrRestoreRun, type BackupRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
 import { snapshotCluster } from './cluster-snapshot.ts';
-import { type ClusterDefinitions, readDefinitions, unreadDefinitionText } from './definitions/definitions.ts';
+import { type ClusterDefinitions, readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
 import { beginMetadataBackup } from './fe-metadata.ts';
 import { finalizeBackup, unusedBackupName } from './new-backup.ts';
-import { dropLeftoverProofs, proveBackup } from './prove-backup.ts';
+import { cleanUpKilledTestRestores, testRestoreBackup } from './prove-backup.ts';
 import { checkAndPruneBackups } from './retention.ts';
 import { BackupCopier } from './starrocks/copier.ts';
 import { BACKUP_INTERRUPTED, type FinishedCopy } from './starrocks/copy-database.ts';
@@ -25,7 +25,7 @@ import {
   goodBackups,
   type MissingData,
 } from './starrocks/manifest.ts';
-import { isProofDatabase } from './starrocks/proof-database.ts';
+import { isTestRestoreDatabase } from './starrocks/proof-database.ts';
 import { findSnapshotInfoFile } from './starrocks/snapshot-info.ts';
 import {
   type Database,
@@ -52,8 +52,8 @@ export const backUp = async (...asked: Parameters<typeof prepareRun>): Promise<R
   runBackup(await prepareWholeClusterRun('A backup', ...asked));
 
 /** Runs a backup with prepared options, and returns its report. */
-export function runBackup(options: RunOptions, means?: BucketRunOverrides): Promise<RunReport> {
-  const run = new BucketRun(options, means);
+export function runBackup(options: RunOptions, means?: BackupRunOverrides): Promise<RunReport> {
+  const run = new BackupOrRestoreRun(options, means);
   return run.report(makeBackup(run), BACKUP_INTERRUPTED);
 }
 
@@ -65,7 +65,7 @@ const FRESH_MS = 12 * 3_600_000;
  */
 const MAX_RUN_MS = 5 * 3_600_000;
 
-async function makeBackup(run: BucketRun): Promise<void> {
+async function makeBackup(run: BackupOrRestoreRun): Promise<void> {
   const { options, connected } = run;
   await run.observe();
   if (options.desired.cluster.shared_data !== undefined) return snapshotCluster(run);
@@ -76,7 +76,7 @@ async function makeBackup(run: BucketRun): Promise<void> {
   if (options.dryRun) return;
 
   const repository = await run.openRepository();
-  await dropLeftoverProofs(run);
+  await cleanUpKilledTestRestores(run);
   const earlier = await findInterruptedBackup(run, task);
   if (earlier === null) await completeBackup(run, await beginBackup(run, task, repository, null), mustProve);
   else await resumeBackup(run, task, repository, earlier);
@@ -84,7 +84,7 @@ async function makeBackup(run: BucketRun): Promise<void> {
 }
 
 async function resumeBackup(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   now: BackupScope,
   repository: string,
   earlier: UnfinishedBackup,
@@ -102,7 +102,7 @@ async function resumeBackup(
  * Announces the steps of the backup.
  * @returns whether the backup needs a test restore
  */
-async function planBackup(run: BucketRun, { databases, chosen }: BackupScope): Promise<boolean> {
+async function planBackup(run: BackupOrRestoreRun, { databases, chosen }: BackupScope): Promise<boolean> {
   const before = goodBackups(await run.backups()).filter(one => coversDatabases(one.chosen, chosen));
   const mustProve = databases.length > 0 && needsProof(run.options, before, run.started);
   run.plan([
@@ -126,7 +126,7 @@ interface BackupInProgress {
 
 /** @param earlier an interrupted backup to resume. It keeps its name and its definitions, which match its snapshots */
 async function beginBackup(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   task: BackupScope,
   repository: string,
   earlier: UnfinishedBackup | null,
@@ -154,7 +154,7 @@ async function beginBackup(
 
 type Copies = ReadonlyMap<string, FinishedCopy>;
 
-async function completeBackup(run: BucketRun, work: BackupInProgress, mustProve: boolean): Promise<Copies> {
+async function completeBackup(run: BackupOrRestoreRun, work: BackupInProgress, mustProve: boolean): Promise<Copies> {
   const { task, note } = work;
   const { copies, missing } = await copyAll(run, work);
   await note.checkOwner();
@@ -175,7 +175,7 @@ async function completeBackup(run: BucketRun, work: BackupInProgress, mustProve:
 }
 
 async function copyAll(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   { task, copier }: BackupInProgress,
 ): Promise<{ copies: Copies; missing: MissingData[] }> {
   const copies = new Map<string, FinishedCopy>();
@@ -197,7 +197,7 @@ async function copyAll(
 }
 
 async function saveMetadataAndManifest(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   work: BackupInProgress,
   copies: Copies,
   missing: readonly MissingData[],
@@ -215,7 +215,7 @@ async function saveMetadataAndManifest(
 
 /** Whether the resumed backup is too old, or lacks tables that exist now, so that a new one is needed too. */
 async function isOutdated(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   earlier: UnfinishedBackup,
   { databases }: BackupScope,
   copies: Copies,
@@ -235,7 +235,7 @@ async function isOutdated(
  * Begins a new backup after completing a resumed one. This way, a cluster whose copy takes longer than a run still gets
  * one backup from each run.
  */
-async function backUpAgain(run: BucketRun, repository: string): Promise<void> {
+async function backUpAgain(run: BackupOrRestoreRun, repository: string): Promise<void> {
   // Hours may have passed, so read the cluster's state again. `observe` would end the SQL connection; close it first.
   run.connected.sql.close();
   await run.observe();
@@ -261,9 +261,9 @@ function needsProof({ desired }: RunOptions, before: readonly Backup[], now: Dat
 }
 
 /** Test-restores the new backup. If the test cannot run, the backup still succeeds, and the next backup tries again. */
-async function proveNewBackup(run: BucketRun, manifest: Backup): Promise<string> {
+async function proveNewBackup(run: BackupOrRestoreRun, manifest: Backup): Promise<string> {
   try {
-    return await proveBackup(run, manifest, manifest.repository);
+    return await testRestoreBackup(run, manifest, manifest.repository);
   } catch (error) {
     if (!(error instanceof DeployError) || run.options.signal.aborted) throw error;
     run.notes.push(error.problem.message);
@@ -291,11 +291,11 @@ interface BackupScope {
 }
 
 /** @throws DeployError E_BACKUP if a person has named a database for this run that the cluster does not have */
-async function readBackupScope({ options, connected: { sql } }: BucketRun): Promise<BackupScope> {
+async function readBackupScope({ options, connected: { sql } }: BackupOrRestoreRun): Promise<BackupScope> {
   const chosen = options.databases ?? options.desired.cluster.backup?.databases;
   const all = (await sql.query(SHOW_PROC_DBS))
     .map(({ DbId: id = '', DbName: name = '' }) => ({ name, id }))
-    .filter(({ name }) => name !== STATISTICS_DATABASE && !isProofDatabase(name));
+    .filter(({ name }) => name !== STATISTICS_DATABASE && !isTestRestoreDatabase(name));
   const withData: Database[] = [];
   for (const database of all) if ((await readDataTableNames(sql, database)).length > 0) withData.push(database);
   const names = withData.map(({ name }) => name);
@@ -320,7 +320,7 @@ async function readBackupScope({ options, connected: { sql } }: BucketRun): Prom
  * Returns an interrupted backup of the same databases that this run can resume. Deletes the progress records of backups
  * that no run can complete.
  */
-async function findInterruptedBackup(run: BucketRun, task: BackupScope): Promise<UnfinishedBackup | null> {
+async function findInterruptedBackup(run: BackupOrRestoreRun, task: BackupScope): Promise<UnfinishedBackup | null> {
   const { bucket } = run.connected;
   for (const one of await unfinishedBackups(bucket)) {
     const isSame =
@@ -346,7 +346,10 @@ function withDroppedDatabases(task: BackupScope, { snapshots }: UnfinishedBackup
 }
 
 /** Whether StarRocks is working on a snapshot of this backup, or has finished one. */
-async function hasSnapshot({ connected: { sql, bucket } }: BucketRun, backup: UnfinishedBackup): Promise<boolean> {
+async function hasSnapshot(
+  { connected: { sql, bucket } }: BackupOrRestoreRun,
+  backup: UnfinishedBackup,
+): Promise<boolean> {
   for (const [name, { snapshot }] of Object.entries(backup.snapshots)) {
     const row = await lastBackupJob(sql, { name });
     if (row?.['SnapshotName'] === snapshot && isJobRunning(row)) return true;
@@ -357,20 +360,20 @@ async function hasSnapshot({ connected: { sql, bucket } }: BucketRun, backup: Un
 
 /** Returns a sentence for each definition that the interrupted run could not read; its report may have gone unseen. */
 async function unreadDefinitionNotes(
-  { connected: { bucket } }: BucketRun,
+  { connected: { bucket } }: BackupOrRestoreRun,
   { name }: UnfinishedBackup,
 ): Promise<string[]> {
   const { untold }: ClusterDefinitions = JSON.parse(await bucket.read(`${name}/${BACKUP_OBJECTS.catalog}`));
-  return untold.map(unreadDefinitionText);
+  return untold.map(unreadableDefinitionText);
 }
 
 /**
  * Saves the definitions that StarRocks' snapshots omit. Nothing else may use the SQL session meanwhile.
  * @param name the backup's name
  */
-async function saveDefinitions(run: BucketRun, name: string): Promise<void> {
+async function saveDefinitions(run: BackupOrRestoreRun, name: string): Promise<void> {
   run.doing('reading users, grants and views');
   const definitions = await readDefinitions(run.connected.sql);
-  run.undone.push(...definitions.untold.map(unreadDefinitionText));
+  run.undone.push(...definitions.untold.map(unreadableDefinitionText));
   await run.writeJson(`${name}/${BACKUP_OBJECTS.catalog}`, definitions);
 }

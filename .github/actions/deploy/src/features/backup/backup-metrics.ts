@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { renderBackupTimeRules } from '#compiler/monitoring/backup-times.ts';
 import { DeployError } from '../../base/error.ts';
-import type { BucketRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { type Backup, backupStartTime } from './starrocks/manifest.ts';
 import { backupHealth } from './starrocks/own-backups.ts';
 
@@ -20,7 +20,7 @@ export function backupMetricRules({ cluster, backup }: ClusterJson, all: readonl
 }
 
 /** Writes the times of the last backups to the cluster's Prometheus, if cluster.yaml declares one. */
-export async function publishBackupMetrics(run: BucketRun): Promise<void> {
+export async function publishBackupMetrics(run: BackupOrRestoreRun): Promise<void> {
   const { connected, options } = run;
   const { cluster } = options.desired;
   const watching = cluster.hosts.filter(({ tools = [] }) => tools.some(({ kind }) => kind === 'prometheus'));

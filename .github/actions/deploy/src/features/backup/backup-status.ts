@@ -5,7 +5,7 @@ import {
   describeBackupAge,
   flawedBackupDeviation,
   lateBackupDeviations,
-  unreadBucketDeviation,
+  unreadableBucketDeviation,
 } from '../../planner/verify/backups.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
 import { unknown } from '../../planner/world/world.ts';
@@ -55,7 +55,7 @@ export async function checkBackupStatus(
     // An unreadable bucket is a finding in an unattended drift check, where silence would look like health. Otherwise
     // it is only advice, because a person at a terminal may lack the bucket's keys.
     return VERBS[mode].watchesDrift
-      ? { advice: [], findings: [unreadBucketDeviation(backup, message, hint)] }
+      ? { advice: [], findings: [unreadableBucketDeviation(backup, message, hint)] }
       : { advice: [`The age of the last backup is not known. ${message}`], findings: [] };
   }
 }

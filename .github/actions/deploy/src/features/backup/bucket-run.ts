@@ -13,7 +13,7 @@ import { buildRunReport } from '../../run/make-report.ts';
 import { TaskSteps } from '../../run/own-steps.ts';
 import { prepareRun } from '../../run/prepare-run.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
-import { unreachedProblems } from '../../run/unreached-problems.ts';
+import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
 import { BackupConnections } from './backup-connections.ts';
 import { checkKeysStayOutOfLogs, recreateRepository } from './starrocks/backup-repository.ts';
 import type { JobPolling } from './starrocks/copy-database.ts';
@@ -28,13 +28,13 @@ import type { RestoreContext } from './starrocks/restore-database.ts';
 const PACE: JobPolling = { pollMs: 3000, stillMs: 600_000 };
 
 /** The parts of a backup or restore run that tests can replace. */
-export interface BucketRunOverrides {
+export interface BackupRunOverrides {
   readonly pace?: JobPolling;
   readonly connected?: BackupConnections;
 }
 
 /** The state and the shared steps of a run that makes, test-restores or restores a backup. */
-export class BucketRun {
+export class BackupOrRestoreRun {
   readonly options: RunOptions;
   readonly connected: BackupConnections;
   readonly pace: JobPolling;
@@ -61,7 +61,7 @@ export class BucketRun {
 
   constructor(
     options: RunOptions,
-    { pace = PACE, connected = new BackupConnections(options) }: BucketRunOverrides = {},
+    { pace = PACE, connected = new BackupConnections(options) }: BackupRunOverrides = {},
   ) {
     this.options = options;
     this.connected = connected;
@@ -139,7 +139,7 @@ export class BucketRun {
       checkKeysStayOutOfLogs(this.release, settings);
       return rows.value;
     }
-    const [first] = machines.live.frontends().length === 0 ? unreachedProblems(machines.unreached, null) : [];
+    const [first] = machines.live.frontends().length === 0 ? unreachedMachineProblems(machines.unreached, null) : [];
     if (first !== undefined) throw new DeployError({ ...first, step: options.mode });
     throw new DeployError({
       code: 'E_NO_LEADER',

@@ -2,7 +2,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError, makeProblem } from '../../base/error.ts';
 import { Semaphore } from '../../base/semaphore.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import type { BucketRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './bucket-run.ts';
 import {
   BACKUP_OBJECTS,
   type Backup,
@@ -25,7 +25,7 @@ interface Faults {
 
 /** @param wanted the tables to check, by database; null for a whole database */
 async function findFaults(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   backup: BackupManifest,
   wanted: ReadonlyMap<string, readonly string[] | null>,
 ): Promise<Faults> {
@@ -65,7 +65,7 @@ function faultsText({ data, others }: Faults): string | null {
  * added to the run's problems.
  * @returns the backup with its current damage
  */
-export async function checkBackupFiles(run: BucketRun, backup: Backup): Promise<Backup> {
+export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup): Promise<Backup> {
   const { damaged: before, ...sound } = backup;
   const { name, databases, objects } = backup;
   if (objects === undefined || before?.by === 'restore') return backup;
@@ -104,7 +104,7 @@ interface NeededTables {
  * @throws DeployError E_ROWS_LOST, with the newest other backup that has the table
  */
 export async function checkBeforeRestore(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   backup: BackupManifest & Partial<Backup>,
   plan: readonly NeededTables[],
 ): Promise<void> {
@@ -132,7 +132,7 @@ export async function checkBeforeRestore(
  * Returns a sentence that names the newest other backup of the same cluster that has a table or a database.
  * @param what `sales.orders` or `sales`
  */
-export async function otherBackupHint(run: BucketRun, backup: BackupManifest, what: string): Promise<string> {
+export async function otherBackupHint(run: BackupOrRestoreRun, backup: BackupManifest, what: string): Promise<string> {
   const has = ({ databases }: Backup): boolean =>
     Object.entries(databases).some(([name, { tables }]) => name === what || tables.some(t => `${name}.${t}` === what));
   const others = (await run.backups()).filter(one => one.name !== backup.name && one.damaged === undefined && has(one));
@@ -147,11 +147,11 @@ export async function otherBackupHint(run: BucketRun, backup: BackupManifest, wh
  * Records in the bucket that a restore of this backup returned wrong data. The mark is permanent.
  * @param why the reason, as a clause for messages
  */
-export const markDamaged = (run: BucketRun, name: string, why: string): Promise<void> =>
+export const markDamaged = (run: BackupOrRestoreRun, name: string, why: string): Promise<void> =>
   writeDamageMark(run, name, { why, by: 'restore' });
 
 /** Stores a backup's damage mark in the bucket. If the bucket refuses the write, the report gets a note. */
-async function writeDamageMark(run: BucketRun, name: string, damage: BackupDamage): Promise<void> {
+async function writeDamageMark(run: BackupOrRestoreRun, name: string, damage: BackupDamage): Promise<void> {
   if (run.isReadOnly || run.options.dryRun) return;
   try {
     await run.writeJson(`${name}/${BACKUP_OBJECTS.damaged}`, { format: 1, at: new Date().toISOString(), ...damage });

@@ -1,6 +1,6 @@
 import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import { DeployError } from '../../base/error.ts';
-import type { BucketRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { type Backup, coversDatabases, isManifestLost } from './starrocks/manifest.ts';
 
 /**
@@ -11,7 +11,11 @@ import { type Backup, coversDatabases, isManifestLost } from './starrocks/manife
  * @param among selects suitable backups; by default those with all databases that cluster.yaml chooses
  * @throws DeployError E_RESTORE if there is no such backup, or if several other clusters have backups there
  */
-export async function chooseBackup(run: BucketRun, from: string, among?: (one: Backup) => boolean): Promise<Backup> {
+export async function chooseBackup(
+  run: BackupOrRestoreRun,
+  from: string,
+  among?: (one: Backup) => boolean,
+): Promise<Backup> {
   const { source, desired, databases } = run.options;
   const all = await run.backups();
   const whole = all.find(({ cluster_snapshot: path }) => path !== undefined);
@@ -48,7 +52,7 @@ function newestBackup(all: readonly Backup[]): Backup | undefined {
   });
 }
 
-function noSuchBackupError({ options: { source } }: BucketRun, name: string): DeployError {
+function noSuchBackupError({ options: { source } }: BackupOrRestoreRun, name: string): DeployError {
   const of = source === undefined ? 'this cluster' : source.cluster;
   return new DeployError({
     code: 'E_RESTORE',

@@ -2,7 +2,7 @@ import { propertyList, sqlLiteral, sqlName } from '../../remote/starrocks/quotin
 import { SqlFailure } from '../../remote/starrocks/sql-failure.ts';
 import type { VolumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import { type BucketRun, utcMinuteText } from './bucket-run.ts';
+import { type BackupOrRestoreRun, utcMinuteText } from './bucket-run.ts';
 import { finalizeBackup } from './new-backup.ts';
 import { repositoryProperties } from './starrocks/backup-repository.ts';
 import type { ClusterSql } from './starrocks/cluster-sql.ts';
@@ -12,7 +12,7 @@ import { type Backup, backupName } from './starrocks/manifest.ts';
  * StarRocks cannot back up tables on object storage, but it can take snapshots of the whole cluster by itself. This
  * switches them on, and records the newest one in the bucket, so that its age is reported like that of a backup.
  */
-export async function snapshotCluster(run: BucketRun): Promise<void> {
+export async function snapshotCluster(run: BackupOrRestoreRun): Promise<void> {
   const { connected, options, notes } = run;
   const { bucket, sql, settings } = connected;
   run.plan([{ title: 'keep snapshots of the cluster', reason: 'its data is on object storage' }]);
@@ -41,7 +41,7 @@ export async function snapshotCluster(run: BucketRun): Promise<void> {
 
 /** Deletes the records of older cluster snapshots, because StarRocks keeps only the newest snapshot. */
 async function deleteOlderSnapshotRecords(
-  { connected: { bucket } }: BucketRun,
+  { connected: { bucket } }: BackupOrRestoreRun,
   before: readonly Backup[],
   newest: string,
 ): Promise<void> {

@@ -5,7 +5,7 @@ import type { World } from '../../planner/world/world.ts';
 import { readMetadataImage, restoredMetadataFolder, writeMetadataImage } from '../../remote/machine/metadata-image.ts';
 import { storageKeysOf } from '../../remote/starrocks/object-storage.ts';
 import { SqlFailure, starrocksMessageClause } from '../../remote/starrocks/sql-failure.ts';
-import { type BucketRun, utcMinuteText } from './bucket-run.ts';
+import { type BackupOrRestoreRun, utcMinuteText } from './bucket-run.ts';
 import { chooseBackup } from './choose-backup.ts';
 import { BACKUP_INTERRUPTED } from './starrocks/copy-database.ts';
 import { type ArchiveLocation, downloadDecrypted, uploadEncrypted } from './starrocks/encrypted-archive.ts';
@@ -15,13 +15,13 @@ import { BACKUP_OBJECTS, backupStartTime, type SavedMetadata } from './starrocks
  * Returns where the FE metadata goes in the bucket, and its encryption key. The metadata holds password hashes and the
  * keys of catalogs, which other readers of the bucket must not see.
  */
-function archiveLocation({ connected: { bucket, settings } }: BucketRun, backup: string): ArchiveLocation {
+function archiveLocation({ connected: { bucket, settings } }: BackupOrRestoreRun, backup: string): ArchiveLocation {
   const key = storageKeysOf(settings)?.secretAccessKey;
   if (key === undefined) throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
   return { bucket, name: `${backup}/${BACKUP_OBJECTS.metadata}`, key };
 }
 
-const frontendsOf = ({ options }: BucketRun): CompiledHost[] =>
+const frontendsOf = ({ options }: BackupOrRestoreRun): CompiledHost[] =>
   options.desired.cluster.hosts.filter(({ fe }) => fe !== null);
 
 const imageOn = (machine: World['hosts'][string] | undefined): number =>
@@ -31,7 +31,10 @@ const imageOn = (machine: World['hosts'][string] | undefined): number =>
  * Asks StarRocks for a metadata image. StarRocks starts it up to a minute later, so the run copies data meanwhile.
  * @returns a function that waits for the image and uploads it; it throws DeployError E_METADATA or E_STORAGE
  */
-export async function beginMetadataBackup(run: BucketRun, backup: string): Promise<() => Promise<SavedMetadata>> {
+export async function beginMetadataBackup(
+  run: BackupOrRestoreRun,
+  backup: string,
+): Promise<() => Promise<SavedMetadata>> {
   const { sql, hosts, machines } = run.connected;
   // Remember the highest image number of all FEs; only a higher one counts as new. An FE that was down may fetch the
   // others' old image, which would look new if that FE were compared with itself.
@@ -52,7 +55,10 @@ export async function beginMetadataBackup(run: BucketRun, backup: string): Promi
   };
 }
 
-async function waitForNewImage(run: BucketRun, before: number): Promise<{ host: CompiledHost; image: number }> {
+async function waitForNewImage(
+  run: BackupOrRestoreRun,
+  before: number,
+): Promise<{ host: CompiledHost; image: number }> {
   const { connected, options, pace } = run;
   const { image: seconds } = options.desired.cluster.timeouts;
   const end = performance.now() + seconds * 1000;
@@ -83,7 +89,7 @@ const metadataNotSavedError = (why: string, hint = 'Fix that, and run the backup
  * changes no file that StarRocks reads.
  * @param from name of the backup; '' for the newest with metadata
  */
-export async function fetchMetadata(run: BucketRun, from: string): Promise<void> {
+export async function fetchMetadata(run: BackupOrRestoreRun, from: string): Promise<void> {
   const { connected, options } = run;
   const { connections } = connected.machines;
   run.doing('observing');

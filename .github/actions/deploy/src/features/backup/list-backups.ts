@@ -1,6 +1,6 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
-import { visibleText } from '../../base/safe-text/visible.ts';
-import type { Env } from '../../remote/github/client.ts';
+import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
+import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { wrapText } from '../../report/terminal-text.ts';
 import { prepareRunWithoutSql, type RunInput } from '../../run/prepare-run.ts';
 import { BackupConnections } from './backup-connections.ts';
@@ -9,7 +9,7 @@ import { type Backup, backupStartTime } from './starrocks/manifest.ts';
 import { clusterIdentity, markForeignBackups } from './starrocks/own-backups.ts';
 
 /** Returns the backups in the bucket, the newest first. Needs one machine, and no StarRocks on it. */
-export async function listBackups(input: RunInput, env: Env): Promise<Backup[]> {
+export async function listBackups(input: RunInput, env: ProcessEnvironment): Promise<Backup[]> {
   const options = await prepareRunWithoutSql(input, env);
   const connected = new BackupConnections(options);
   try {
@@ -26,7 +26,7 @@ export async function listBackups(input: RunInput, env: Env): Promise<Backup[]> 
 export function backupListText(backups: readonly Backup[]): string {
   if (backups.length === 0) return 'The bucket has no backup of this cluster. `npm run backup` makes one.';
   return backups
-    .flatMap(one => [backupLine(one), ...remarks(one).flatMap(text => wrapText(visibleText(text), 2))])
+    .flatMap(one => [backupLine(one), ...remarks(one).flatMap(text => wrapText(escapeControlCharacters(text), 2))])
     .join('\n');
 }
 
@@ -48,24 +48,24 @@ export function backupContentsText(backups: readonly Backup[], from: string): st
     `${chosen.name} holds:`,
     ...databases
       .slice(0, MAX_LISTED_DATABASES)
-      .map(([name, { tables: all }]) => visibleText(`  ${name}: ${abbreviateList(all, 5)}`)),
+      .map(([name, { tables: all }]) => escapeControlCharacters(`  ${name}: ${abbreviateList(all, 5)}`)),
     ...(databases.length > MAX_LISTED_DATABASES
       ? [`  and ${plural(databases.length - MAX_LISTED_DATABASES, 'more database')}`]
       : []),
     '',
-    visibleText(`To bring a table back:  npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
-    visibleText(`A database:             npm run restore -- ${database}`),
+    escapeControlCharacters(`To bring a table back:  npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
+    escapeControlCharacters(`A database:             npm run restore -- ${database}`),
     'Everything, on an empty cluster:  npm run restore -- all',
-    ...(from === '' ? [] : [visibleText(`Each with:  --from ${from}`)]),
+    ...(from === '' ? [] : [escapeControlCharacters(`Each with:  --from ${from}`)]),
   ].join('\n');
 }
 
 function backupLine({ name, databases, proven, damaged, cluster_snapshot: path }: Backup): string {
   const time = utcMinuteText(backupStartTime({ name }).toISOString());
-  if (path !== undefined) return visibleText(`${time}  the whole cluster, in ${path}`);
+  if (path !== undefined) return escapeControlCharacters(`${time}  the whole cluster, in ${path}`);
   const tables = Object.values(databases).flatMap(one => one.tables);
   const holds = `${plural(Object.keys(databases).length, 'database')}, ${plural(tables.length, 'table')}`;
-  return visibleText(`${time}  ${name}  ${holds}${proven && damaged === undefined ? ', proven' : ''}`);
+  return escapeControlCharacters(`${time}  ${name}  ${holds}${proven && damaged === undefined ? ', proven' : ''}`);
 }
 
 const remarks = ({ damaged, missing, chosen, foreign, cluster_id: id }: Backup): string[] => [

@@ -1,5 +1,5 @@
 import { DeployError } from '../../base/error.ts';
-import type { BucketRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { checkBackupFiles } from './check-backups.ts';
 import {
   BACKUP_OBJECTS,
@@ -15,7 +15,7 @@ import { recordSnapshotFiles } from './starrocks/snapshot-files.ts';
 /**
  * Names a backup after its start time. If that folder exists, perhaps from another cluster, uses the next free second.
  */
-export async function unusedBackupName({ connected: { bucket } }: BucketRun, begun: Date): Promise<string> {
+export async function unusedBackupName({ connected: { bucket } }: BackupOrRestoreRun, begun: Date): Promise<string> {
   for (let at = begun.getTime(); ; at += 1000) {
     const name = backupName(new Date(at));
     if ((await bucket.names(`${name}/`)).length === 0) return name;
@@ -42,7 +42,7 @@ const WRITTEN_LATER: readonly string[] = [
  * @throws DeployError E_STORAGE
  */
 export async function finalizeBackup(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   about: ManifestFields,
   copies: ReadonlyMap<string, CopiedDatabase & { readonly rows: RowCounts }>,
 ): Promise<Backup> {

@@ -5,39 +5,44 @@ import type { RunReport } from '../../report/run-report.ts';
 import type { prepareRun } from '../../run/prepare-run.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import { BucketRun, type BucketRunOverrides, prepareWholeClusterRun } from './bucket-run.ts';
+import { BackupOrRestoreRun, type BackupRunOverrides, prepareWholeClusterRun } from './bucket-run.ts';
 import { checkBackupFiles, checkBeforeRestore, markDamaged } from './check-backups.ts';
 import { chooseBackup } from './choose-backup.ts';
 import { BACKUP_OBJECTS, type Backup, type BackupManifest } from './starrocks/manifest.ts';
 import { type PartitionsByTable, readPartitions } from './starrocks/partitions.ts';
-import { dropAbandonedProofDatabases, withProofDatabase } from './starrocks/proof-database.ts';
-import { chooseSample, haveSameValues, type SamplePartition, sampleCandidates } from './starrocks/proof-sample.ts';
+import { dropAbandonedTestRestoreDatabases, withTestRestoreDatabase } from './starrocks/proof-database.ts';
+import {
+  chooseSamplePartitions,
+  partitionsHaveSameValues,
+  type SamplePartition,
+  samplePartitionCandidates,
+} from './starrocks/proof-sample.ts';
 import { lostRowProblems, type RestoredTables, restoreDatabase } from './starrocks/restore-database.ts';
-import { isCountCurrent, type PartitionCount, type RowCounts } from './starrocks/row-counts.ts';
+import { isRowCountStillValid, type PartitionCount, type RowCounts } from './starrocks/row-counts.ts';
 
 /**
  * Test-restores the newest backup, without making a new one.
  * @throws DeployError for a problem that a person must fix first
  */
-export const proveNewestBackup = async (...asked: Parameters<typeof prepareRun>): Promise<RunReport> =>
-  runBackupProof(await prepareWholeClusterRun('A backup', ...asked));
+export const testRestoreNewestBackup = async (...asked: Parameters<typeof prepareRun>): Promise<RunReport> =>
+  runTestRestore(await prepareWholeClusterRun('A backup', ...asked));
 
 /** Runs a test restore with prepared options, and returns its report. */
-export function runBackupProof(options: RunOptions, means?: BucketRunOverrides): Promise<RunReport> {
-  const run = new BucketRun(options, means);
+export function runTestRestore(options: RunOptions, means?: BackupRunOverrides): Promise<RunReport> {
+  const run = new BackupOrRestoreRun(options, means);
   return run.report(chooseAndProve(run), PROOF_INTERRUPTED);
 }
 
-async function chooseAndProve(run: BucketRun): Promise<void> {
+async function chooseAndProve(run: BackupOrRestoreRun): Promise<void> {
   await run.observe();
   const backup = await chooseBackup(run, '');
   run.plan([{ title: 'prove the backup', reason: 'a part of it comes back for a moment' }]);
   run.headline = `a proof would bring back a part of the backup ${backup.name}, compare it, and delete it again`;
   if (run.options.dryRun) return;
   const repository = await run.openRepository();
-  await dropLeftoverProofs(run);
+  await cleanUpKilledTestRestores(run);
   await run.runSteps([backup], 'E_BACKUP', async one => {
-    const result = await proveBackup(run, await checkBackupFiles(run, one), repository);
+    const result = await testRestoreBackup(run, await checkBackupFiles(run, one), repository);
     run.headline = `${run.problems.length === 0 ? 'proved' : 'tried'} the backup ${one.name}: ${result}`;
     return result;
   });
@@ -61,8 +66,8 @@ type CountsByDatabase = Readonly<Record<string, RowCounts>>;
  * @returns the result in a clause
  * @throws DeployError if nothing can be compared
  */
-export async function proveBackup(
-  run: BucketRun,
+export async function testRestoreBackup(
+  run: BackupOrRestoreRun,
   backup: BackupManifest & Partial<Backup>,
   repository: string,
 ): Promise<string> {
@@ -86,12 +91,16 @@ export async function proveBackup(
   }
 }
 
-async function restoreSample(run: BucketRun, backup: BackupManifest, repository: string): Promise<string> {
+async function restoreSample(run: BackupOrRestoreRun, backup: BackupManifest, repository: string): Promise<string> {
   const { name, databases } = backup;
   const { bucket, sql } = run.connected;
   run.doing('choosing tables to bring back');
   const counts: CountsByDatabase = JSON.parse(await bucket.read(`${name}/${BACKUP_OBJECTS.rows}`));
-  const samples = chooseSample(await sampleCandidates({ sql, bucket }, backup, counts), name, run.freeBytes);
+  const samples = chooseSamplePartitions(
+    await samplePartitionCandidates({ sql, bucket }, backup, counts),
+    name,
+    run.freeBytes,
+  );
   const copied = databases[samples[0]?.database ?? ''];
   if (samples[0] === undefined || copied === undefined) throw nothingToCompareError(name);
   const { database: from } = samples[0];
@@ -102,7 +111,7 @@ async function restoreSample(run: BucketRun, backup: BackupManifest, repository:
   }));
   await checkBeforeRestore(run, backup, [{ from, tables }]);
   const means = { sql, bucket, beatMs: run.beatMs };
-  const { result, left } = await withProofDatabase(
+  const { result, left } = await withTestRestoreDatabase(
     tables.map(({ to }) => to),
     means,
     async to => {
@@ -117,9 +126,11 @@ async function restoreSample(run: BucketRun, backup: BackupManifest, repository:
 }
 
 /** Drops the temporary databases that killed runs created for a test restore. */
-export async function dropLeftoverProofs(run: BucketRun): Promise<void> {
+export async function cleanUpKilledTestRestores(run: BackupOrRestoreRun): Promise<void> {
   const { bucket, sql } = run.connected;
-  run.notes.push(...(await dropAbandonedProofDatabases({ sql, bucket, beatMs: run.beatMs }, what => run.doing(what))));
+  run.notes.push(
+    ...(await dropAbandonedTestRestoreDatabases({ sql, bucket, beatMs: run.beatMs }, what => run.doing(what))),
+  );
 }
 
 const countedOf = (
@@ -137,7 +148,7 @@ const countsOf = (samples: readonly SamplePartition[], counts: CountsByDatabase)
 
 /** Returns, by table, whether the restored values equal the original's. Omits tables that cannot be compared. */
 async function compareAll(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   samples: readonly SamplePartition[],
   counts: CountsByDatabase,
   to: string,
@@ -146,7 +157,7 @@ async function compareAll(
   const found = new Map<string, boolean>();
   for (const one of samples.filter(({ unchanged }) => unchanged)) {
     run.doing(`comparing ${one.database}.${one.table} with what came back`);
-    const isSame = await haveSameValues(sql, one, { ...one, database: to });
+    const isSame = await partitionsHaveSameValues(sql, one, { ...one, database: to });
     if (isSame !== null) found.set(one.table, isSame);
   }
   const [{ database = '' } = {}] = samples;
@@ -156,7 +167,7 @@ async function compareAll(
     const there = now.get(one.table)?.get(one.partition ?? one.table);
     // Discard the comparison if the original table was written to since the backup: its values may differ for that
     // reason.
-    if (counted === undefined || !isCountCurrent(there, counted)) found.delete(one.table);
+    if (counted === undefined || !isRowCountStillValid(there, counted)) found.delete(one.table);
   }
   return found;
 }
@@ -166,7 +177,12 @@ interface SampleResult {
   readonly values: ReadonlyMap<string, boolean>;
 }
 
-async function judgeSample(run: BucketRun, name: string, database: string, result: SampleResult): Promise<string> {
+async function judgeSample(
+  run: BackupOrRestoreRun,
+  name: string,
+  database: string,
+  result: SampleResult,
+): Promise<string> {
   const { restored, values } = result;
   const named = (table: string) => `${database}.${table} of the backup ${name}`;
   const differing = [...values].filter(([, isSame]) => !isSame).map(([table]) => table);
@@ -180,9 +196,9 @@ async function judgeSample(run: BucketRun, name: string, database: string, resul
     await markDamaged(run, name, starrocksMessageClause(problems[0].message));
     return `${all} came back, and not as it was`;
   }
-  if (!provesBackup([restored])) throw nothingToCompareError(name);
+  if (!isRestoreVerified([restored])) throw nothingToCompareError(name);
   const rows = Object.fromEntries([...restored.tables].map(([table, one]) => [`${database}.${table}`, one.rows]));
-  await recordProof(run, name, { rows, values: [...values.keys()] });
+  await recordTestRestore(run, name, { rows, values: [...values.keys()] });
   const sum = Object.values(rows).reduce((total, count) => total + count, 0);
   const how =
     values.size === 0 ? '' : `, and ${values.size === restored.tables.size ? 'their' : 'some of their'} values`;
@@ -214,13 +230,13 @@ const nothingToCompareError = (name: string): DeployError =>
   });
 
 /** Whether a restore brought back some rows and lost none. Restoring only empty tables does not verify a backup. */
-export const provesBackup = (all: readonly RestoredTables[]): boolean => {
+export const isRestoreVerified = (all: readonly RestoredTables[]): boolean => {
   const tables = all.flatMap(one => [...one.tables.values()]);
   return tables.every(({ lost }) => lost.length === 0) && tables.some(({ rows }) => rows > 0);
 };
 
 /** The result of a successful test restore: the tables that came back unchanged. */
-export interface BackupProof {
+export interface TestRestoreResult {
   /** The number of rows, by table. */
   readonly rows: Readonly<Record<string, number>>;
   /** Tables whose values were compared with the original too. */
@@ -231,7 +247,11 @@ export interface BackupProof {
  * Records in the bucket that a restore of this backup succeeded. If that fails, the report gets a note.
  * @param name the backup's name
  */
-export async function recordProof(run: BucketRun, name: string, proof: BackupProof): Promise<void> {
+export async function recordTestRestore(
+  run: BackupOrRestoreRun,
+  name: string,
+  proof: TestRestoreResult,
+): Promise<void> {
   if (run.isReadOnly) return;
   try {
     await run.writeJson(`${name}/${BACKUP_OBJECTS.proof}`, { format: 1, at: new Date().toISOString(), ...proof });

@@ -1,4 +1,4 @@
-import type { BucketRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { applyDefinitions } from './definitions/apply-definitions.ts';
 import {
   type ClusterDefinitions,
@@ -7,7 +7,7 @@ import {
   definitionsOfTable,
   NO_DEFINITIONS,
 } from './definitions/definitions.ts';
-import { format1StatementsAbout, sendFormat1Statements } from './definitions/format-1.ts';
+import { legacyBackupStatementsAbout, sendLegacyBackupStatements } from './definitions/format-1.ts';
 import type { TableSettings } from './definitions/table-settings.ts';
 import { BACKUP_OBJECTS, type BackupManifest } from './starrocks/manifest.ts';
 import { readExistingTables } from './starrocks/restore-database.ts';
@@ -32,7 +32,7 @@ export interface SavedDefinitions {
  * still be restored.
  */
 export async function readSavedDefinitions(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   { name, format }: BackupManifest,
 ): Promise<SavedDefinitions> {
   const { bucket } = run.connected;
@@ -80,7 +80,7 @@ interface RestoredData {
  * @returns a sentence about each one that differs from the backup
  */
 export async function restoreDefinitions(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   kept: SavedDefinitions,
   back: RestoredData,
 ): Promise<string[]> {
@@ -93,8 +93,8 @@ export async function restoreDefinitions(
   run.notes.push(NOT_IN_FORMAT_1);
   if (plans.some(restoresAsCopy)) return [];
   run.doing('restoring users, grants and views');
-  if (part.kind === 'all') return sendFormat1Statements(sql, kept.text);
-  return format1StatementsAbout(kept.text, part.database, part.kind === 'table' ? part.table : null).map(
+  if (part.kind === 'all') return sendLegacyBackupStatements(sql, kept.text);
+  return legacyBackupStatementsAbout(kept.text, part.database, part.kind === 'table' ? part.table : null).map(
     line =>
       `This backup has it only in ${BACKUP_OBJECTS.definitions}, so it did not come back with ${restoreScopeName(part)}: ${line}`,
   );
@@ -104,7 +104,7 @@ const NOT_IN_FORMAT_1 =
   'Release 0.3.0 has made this backup. It knows no colocation, no numbers of replicas, no global variables and no properties of users.';
 
 async function definitionsToRestore(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   kept: SavedDefinitions,
   { part, plans, failed }: RestoredData,
 ): Promise<ClusterDefinitions> {

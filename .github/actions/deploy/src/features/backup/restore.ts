@@ -1,18 +1,18 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError } from '../../base/error.ts';
-import type { Env } from '../../remote/github/client.ts';
+import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import type { OnProgress } from '../../run/contract.ts';
+import type { ProgressCallback } from '../../run/contract.ts';
 import type { RunInput } from '../../run/prepare-run.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import { BucketRun, type BucketRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
+import { BackupOrRestoreRun, type BackupRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
 import { checkBeforeRestore, markDamaged, otherBackupHint } from './check-backups.ts';
 import { chooseBackup } from './choose-backup.ts';
 import { refusedChangeText } from './definitions/send-changes.ts';
 import { suspendedExpiryNotes } from './definitions/table-settings.ts';
 import { fetchMetadata } from './fe-metadata.ts';
-import { provesBackup, recordProof } from './prove-backup.ts';
+import { isRestoreVerified, recordTestRestore } from './prove-backup.ts';
 import {
   databasesWithoutSnapshot,
   readSavedDefinitions,
@@ -35,11 +35,11 @@ import {
   plansUnderOriginalNames,
   type RestorePlan,
   type RestoreScope,
-  recoverAdvice,
+  recycleBinAdvice,
   restoreScopeName,
   restoresAsCopy,
   scopeHasDatabase,
-  swappableTable,
+  tableWithRestoredCopy,
 } from './starrocks/restore-plan.ts';
 import type { RowCounts } from './starrocks/row-counts.ts';
 import { swapRestoredTable } from './swap-table.ts';
@@ -64,8 +64,8 @@ export interface RestoreRequest {
 export async function restore(
   input: RunInput,
   wanted: RestoreRequest,
-  env: Env,
-  onProgress: OnProgress,
+  env: ProcessEnvironment,
+  onProgress: ProgressCallback,
   signal: AbortSignal,
 ): Promise<RunReport> {
   return runRestore(await prepareWholeClusterRun('A restore', input, env, onProgress, signal), wanted);
@@ -75,9 +75,9 @@ export async function restore(
 export function runRestore(
   options: RunOptions,
   wanted: RestoreRequest,
-  means?: BucketRunOverrides,
+  means?: BackupRunOverrides,
 ): Promise<RunReport> {
-  const run = new BucketRun(options, means);
+  const run = new BackupOrRestoreRun(options, means);
   const { task, what, from } = wanted;
   if (task === 'swap') return run.report(swapRestoredTable(run, what), RUN_INTERRUPTED);
   if (task === 'metadata') return run.report(fetchMetadata(run, from), RUN_INTERRUPTED);
@@ -86,7 +86,7 @@ export function runRestore(
 
 const RUN_INTERRUPTED = { code: 'E_CANCELLED', message: 'The run was interrupted.', hint: 'Run it again.' } as const;
 
-async function restoreFromBackup(run: BucketRun, { what, from }: RestoreRequest): Promise<void> {
+async function restoreFromBackup(run: BackupOrRestoreRun, { what, from }: RestoreRequest): Promise<void> {
   const { options } = run;
   const part = parseRestoreScope(what, options.databases);
   await run.observe();
@@ -122,7 +122,7 @@ const mayHave = ({ chosen, databases }: Backup, database: string): boolean =>
   coversDatabases(chosen, [database]) && Object.keys(databases).length > 0;
 
 async function restoreAll(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   part: RestoreScope,
   steps: readonly RestoreStep[],
   origin: RestoreSource,
@@ -135,7 +135,7 @@ async function restoreAll(
     if (restored === null) failed.push(step.plan.from);
     else all.push(restored);
   }
-  if (failed.length === 0 && provesBackup(all)) await recordRestoreAsProof(run, backup, all);
+  if (failed.length === 0 && isRestoreVerified(all)) await recordRestoreAsProof(run, backup, all);
   if (failed.length > 0 && part.kind !== 'all') return;
   const back = {
     part,
@@ -152,9 +152,13 @@ async function restoreAll(
   });
 }
 
-async function recordRestoreAsProof(run: BucketRun, { name }: Backup, all: readonly RestoredTables[]): Promise<void> {
+async function recordRestoreAsProof(
+  run: BackupOrRestoreRun,
+  { name }: Backup,
+  all: readonly RestoredTables[],
+): Promise<void> {
   const rows = Object.fromEntries(all.flatMap(one => [...one.tables].map(([table, { rows }]) => [table, rows])));
-  await recordProof(run, name, { rows, values: [] });
+  await recordTestRestore(run, name, { rows, values: [] });
   await publishBackupMetrics(run);
 }
 
@@ -191,7 +195,7 @@ interface RestoreStep {
  * @throws DeployError E_RESTORE if the backup lacks the requested part, or if no name is free
  */
 async function planRestoreSteps(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   part: RestoreScope,
   backup: Backup,
   kept: SavedDefinitions,
@@ -199,7 +203,7 @@ async function planRestoreSteps(
   const { sql } = run.connected;
   const present = await readExistingTables(sql);
   const isForeign = run.isReadOnly || backup.foreign === true;
-  const recover = isForeign ? null : recoverAdvice(part, present);
+  const recover = isForeign ? null : recycleBinAdvice(part, present);
   if (recover !== null) run.notes.unshift(recover);
   const wanted = await requestedRestores(run, part, backup, kept);
   const all = await readCounts(run, backup);
@@ -217,7 +221,7 @@ async function planRestoreSteps(
 
 /** If this backup lacks the requested part, the error names another backup that has it. */
 async function requestedRestores(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   part: RestoreScope,
   backup: Backup,
   kept: SavedDefinitions,
@@ -236,7 +240,7 @@ async function requestedRestores(
 /**
  * Reads the row counts of a backup. Does not fail if the bucket has lost them, because the data can still be restored.
  */
-async function readCounts(run: BucketRun, { name }: Backup): Promise<ReadonlyMap<string, RowCounts>> {
+async function readCounts(run: BackupOrRestoreRun, { name }: Backup): Promise<ReadonlyMap<string, RowCounts>> {
   const text = await run.connected.bucket.find(`${name}/${BACKUP_OBJECTS.rows}`);
   try {
     return new Map(Object.entries(JSON.parse(text ?? '')));
@@ -257,7 +261,11 @@ interface RestoreSource {
  * Restores the data of one database, as the run's next step.
  * @returns null if that failed; the failure is then among the run's problems
  */
-async function restoreData(run: BucketRun, step: RestoreStep, origin: RestoreSource): Promise<RestoredTables | null> {
+async function restoreData(
+  run: BackupOrRestoreRun,
+  step: RestoreStep,
+  origin: RestoreSource,
+): Promise<RestoredTables | null> {
   const { plan, counts, isBegun } = step;
   const settings = restoredTableSettings(origin.kept, plan);
   const to = run.restoreContext(origin.repository);
@@ -285,7 +293,7 @@ async function restoreData(run: BucketRun, step: RestoreStep, origin: RestoreSou
 }
 
 function reportExpiry(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   { plan }: RestoreStep,
   { kept }: RestoreSource,
   { held, notHeld }: RestoredTables,
@@ -301,21 +309,21 @@ function reportExpiry(
  * Notes when the offsets of routine loads were read, and when the rows were copied. The times can be far apart, because
  * a backup that was resumed a day later may have taken a new snapshot.
  */
-function reportOffsets(run: BucketRun, { plan }: RestoreStep, { backup, kept }: RestoreSource): void {
+function reportOffsets(run: BackupOrRestoreRun, { plan }: RestoreStep, { backup, kept }: RestoreSource): void {
   if (restoresAsCopy(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
   const [read, copied] = [backupStartTime(backup).toISOString(), plan.as_of].map(utcMinuteText);
   run.notes.push(`The offsets of the routine loads of ${plan.from} are as of ${read}, and its rows as of ${copied}.`);
 }
 
 async function reportRows(
-  run: BucketRun,
+  run: BackupOrRestoreRun,
   { plan, isBegun }: RestoreStep,
   { backup }: RestoreSource,
   restored: RestoredTables,
 ): Promise<void> {
   const lost = lostRowProblems(table => `${plan.to}.${table}`, restored);
   // Never offer to swap in a table that lacks rows.
-  run.beside = lost.length === 0 ? swappableTable(plan) : null;
+  run.beside = lost.length === 0 ? tableWithRestoredCopy(plan) : null;
   if (run.beside !== null) run.notes.push(`To swap it in: npm run restore -- ${run.beside} --swap`);
   const [first] = plan.tables.filter(({ to }) => restored.tables.get(to)?.lost.length !== 0);
   if (first === undefined) return;

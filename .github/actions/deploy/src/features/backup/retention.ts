@@ -2,7 +2,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError } from '../../base/error.ts';
 import { countRunningBackups, isJobRunning } from '../../remote/starrocks/running-jobs.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import type { BucketRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { checkBackupFiles } from './check-backups.ts';
 import {
   type Backup,
@@ -21,7 +21,7 @@ import { resumableFiles } from './starrocks/unfinished-backup.ts';
  * and updates Prometheus.
  * @throws DeployError E_STORAGE if a backup cannot be checked; nothing is deleted then
  */
-export async function checkAndPruneBackups(run: BucketRun): Promise<void> {
+export async function checkAndPruneBackups(run: BackupOrRestoreRun): Promise<void> {
   const keep = run.options.desired.cluster.backup?.keep ?? Number.POSITIVE_INFINITY;
   const all = (await run.backups()).filter(one => one.foreign !== true);
   const flawed: string[] = [];
@@ -43,7 +43,7 @@ export async function checkAndPruneBackups(run: BucketRun): Promise<void> {
 }
 
 /** Deletes the backups beyond `keep`. A failure does not affect the new backup, and the next run tries again. */
-async function deleteOldBackups(run: BucketRun, keep: number): Promise<void> {
+async function deleteOldBackups(run: BackupOrRestoreRun, keep: number): Promise<void> {
   const { bucket, sql } = run.connected;
   run.doing('deleting old backups');
   try {
@@ -94,7 +94,7 @@ const SHARED_BUCKET_GRACE_MS = 86_400_000;
  * Deletes the snapshots and folders that belong to no backup and that no run will resume. Snapshots that this program
  * did not name stay. If deleting fails, the next run tries again.
  */
-async function deleteFailedRunFiles(run: BucketRun): Promise<void> {
+async function deleteFailedRunFiles(run: BackupOrRestoreRun): Promise<void> {
   const { bucket } = run.connected;
   run.doing('deleting what failed runs have left');
   try {
@@ -115,7 +115,10 @@ async function deleteFailedRunFiles(run: BucketRun): Promise<void> {
  * A snapshot appears first as a running job, then in a progress record, then in a manifest. Listing the candidates
  * first and then reading these three in that order misses no snapshot that another run advances meanwhile.
  */
-async function findFailedRunFiles(run: BucketRun, now: Date): Promise<{ snapshots: string[]; folders: string[] }> {
+async function findFailedRunFiles(
+  run: BackupOrRestoreRun,
+  now: Date,
+): Promise<{ snapshots: string[]; folders: string[] }> {
   const { bucket, sql } = run.connected;
   const [all, { unfinished: begun }] = [await bucket.snapshots(), await bucket.contents()];
   const running = (await sql.query('SHOW BACKUP')).filter(isJobRunning).map(job => job['SnapshotName']);

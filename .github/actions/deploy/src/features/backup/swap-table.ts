@@ -3,7 +3,7 @@ import { DeployError } from '../../base/error.ts';
 import { sqlName } from '../../remote/starrocks/quoting.ts';
 import { SHOW_PROC_DBS, showTablesStatement } from '../../remote/starrocks/replicas.ts';
 import { SqlFailure, starrocksMessageClause } from '../../remote/starrocks/sql-failure.ts';
-import type { BucketRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { readAccounts } from './definitions/accounts.ts';
 import { grantStatement, isGrantOnTable } from './definitions/grants.ts';
 import { refusedChangeText, sendChanges } from './definitions/send-changes.ts';
@@ -23,7 +23,7 @@ import { countRowsStatement } from './starrocks/row-counts.ts';
  * @param what the table, as `sales.orders`
  * @throws DeployError E_RESTORE
  */
-export async function swapRestoredTable(run: BucketRun, what: string): Promise<void> {
+export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): Promise<void> {
   const { sql } = run.connected;
   await run.observe();
   const table = await findTable(sql, what);

@@ -6,7 +6,7 @@ import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
-import type { Env } from '../../remote/github/client.ts';
+import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { downloadRelease, NoReleaseError } from '../../remote/github/release-assets.ts';
 import { defaultGitHubServer } from '../../remote/github/server.ts';
 import { PROGRAM_PATH } from './program-files.ts';
@@ -29,7 +29,7 @@ export async function fetchRelease(
   source: string,
   folder: string,
   sha256: string | null,
-  env: Env,
+  env: ProcessEnvironment,
 ): Promise<FetchedRelease> {
   if (existsSync(source)) return statSync(source).isDirectory() ? inFolder(source) : fromFile(source, folder, sha256);
   if (isGitUrl(source)) return clone(source, folder);

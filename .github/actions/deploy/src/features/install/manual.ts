@@ -103,7 +103,7 @@ const MOVED = ['cluster-yaml.md', 'github.md'];
  * Adds a pointer at the old path of each moved page that the repository's README links to. That README belongs to its
  * owner, so no update corrects its links.
  */
-export function withMovedPages(release: ProgramRelease, readme: string): ProgramRelease {
+export function withMovedPageRedirects(release: ProgramRelease, readme: string): ProgramRelease {
   const pointers = MOVED.map(
     name =>
       [

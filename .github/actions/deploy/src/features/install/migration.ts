@@ -116,7 +116,7 @@ function usedBy(text: string, scripts: ReadonlySet<string>, files: ReadonlySet<s
 
 export type StringRecord = Readonly<Record<string, string>>;
 
-export interface ManifestChange {
+export interface PackageJsonMigrationInput {
   /** The package.json as it is now. */
   readonly there: PackageJson;
   /** The package.json of each release of the template. */
@@ -160,7 +160,7 @@ function ownerScripts(
  * Returns the package.json without the template's parts; everything that the owner added or changed stays. Returns null
  * if none of its scripts is the template's, because the whole file then belongs to the owner.
  */
-function migratedManifest({ there, released, commands, uses, hasCode }: ManifestChange): PackageJson | null {
+function migratedManifest({ there, released, commands, uses, hasCode }: PackageJsonMigrationInput): PackageJson | null {
   const own = ownerScripts(there, released, commands);
   if (Object.keys(own).length === Object.keys(words(there['scripts'])).length) return null;
   const stays = ([key, value]: readonly [string, unknown]): boolean =>

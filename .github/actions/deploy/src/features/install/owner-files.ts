@@ -48,7 +48,7 @@ export const NPM_SCRIPTS = commandScripts(`node ${PROGRAM_PATH}`, scriptNames);
 
 const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
-export const ownerFiles = (cluster: string): TextsByPath =>
+export const userOwnedStarterFiles = (cluster: string): TextsByPath =>
   new Map([
     ['README.md', readme(cluster)],
     ['package.json', json({ private: true, engines: { node: '>=20.19' }, scripts: NPM_SCRIPTS })],

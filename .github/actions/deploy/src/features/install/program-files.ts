@@ -16,8 +16,8 @@ import type { ProgramRelease } from './release.ts';
 const ACTION = '.github/actions/deploy';
 export const PROGRAM_PATH = `${ACTION}/dist/index.cjs`;
 /** Says where the program of a repository came from, so that `update` looks there again. */
-export const ORIGIN_PATH = `${ACTION}/release.json`;
-export const originFileText = (source: string): string => `${JSON.stringify({ source }, null, 2)}\n`;
+export const UPDATE_SOURCE_FILE_PATH = `${ACTION}/release.json`;
+export const updateSourceFileText = (source: string): string => `${JSON.stringify({ source }, null, 2)}\n`;
 export const SCHEMA_PATH = `${ACTION}/cluster.schema.json`;
 
 /**

@@ -7,11 +7,11 @@ import { createTwoFilesPatch } from 'diff';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
-import type { Env } from '../../remote/github/client.ts';
+import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { NoReleaseError, RELEASE_SOURCE_HINT } from '../../remote/github/release-assets.ts';
 import { fetchRelease } from './fetch-release.ts';
 import { PACKAGE_JSON } from './owner-files.ts';
-import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from './program-files.ts';
+import { PROGRAM_PATH, SCHEMA_PATH, UPDATE_SOURCE_FILE_PATH, updateSourceFileText } from './program-files.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 import type { ProgramRelease, TextsByPath } from './release.ts';
 
@@ -50,7 +50,7 @@ export const isFromTemplate = (folder: string): boolean =>
  * @returns null if the repository has this release already, or if no newer one was found without naming a source
  * @throws DeployError E_RELEASE, E_NO_PROGRAM, E_OLDER_RELEASE
  */
-export async function prepareUpdate(input: UpdateInput, env: Env): Promise<PreparedUpdate | null> {
+export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment): Promise<PreparedUpdate | null> {
   const { folder, mayWriteWorkflows } = input;
   const installed = join(folder, PROGRAM_PATH);
   const there = readBytesIfExists(installed);
@@ -80,9 +80,9 @@ export async function prepareUpdate(input: UpdateInput, env: Env): Promise<Prepa
     const apply = async () => {
       for (const [path, text] of plan.write) writeFileAtomically(join(folder, path), text);
       for (const path of plan.remove) rmSync(join(folder, path));
-      writeFileAtomically(join(folder, ORIGIN_PATH), originFileText(source));
+      writeFileAtomically(join(folder, UPDATE_SOURCE_FILE_PATH), updateSourceFileText(source));
       copyFileSync(program, installed);
-      return compileWithProgram(installed, folder);
+      return compileWithNewRelease(installed, folder);
     };
     return {
       from: old.version,
@@ -122,7 +122,7 @@ async function readReleaseFiles(program: string, folder: string): Promise<Progra
 }
 
 /** Runs `review` of the new release. @returns its output, and whether a deploy would be refused */
-export async function reviewWithProgram(
+export async function reviewWithNewRelease(
   program: string,
 ): Promise<{ readonly said: string; readonly refused: boolean }> {
   const { exitCode, stdout, stderr } = await run(program, ['review']);
@@ -130,7 +130,7 @@ export async function reviewWithProgram(
 }
 
 /** Runs `compile` of the new release. @returns its output @throws DeployError E_CLUSTER_FILE */
-export async function compileWithProgram(program: string, folder: string): Promise<string> {
+export async function compileWithNewRelease(program: string, folder: string): Promise<string> {
   const { exitCode, stdout, stderr } = await run(program, ['compile'], folder);
   if (exitCode === 0) return stdout;
   throw new DeployError({
@@ -143,10 +143,10 @@ export async function compileWithProgram(program: string, folder: string): Promi
 
 const UNKNOWN = 'This repository does not say where new releases come from.';
 /** The hint for a repository whose program was copied by hand, so that `update` does not know where to look. */
-export const NO_ORIGIN_HINT = `${UNKNOWN} ${RELEASE_SOURCE_HINT}`;
+export const UNKNOWN_UPDATE_SOURCE_HINT = `${UNKNOWN} ${RELEASE_SOURCE_HINT}`;
 
 function originOf(folder: string): string {
-  const text = readBytesIfExists(join(folder, ORIGIN_PATH));
+  const text = readBytesIfExists(join(folder, UPDATE_SOURCE_FILE_PATH));
   const { source } = text === null ? { source: '' } : JSON.parse(text.toString());
   if (typeof source === 'string' && source !== '') return source;
   throw new NoReleaseError(UNKNOWN, `${RELEASE_SOURCE_HINT} A folder, a tarball and a git URL work too.`);

@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { $ } from 'zx/core';
 import { DeployError } from '../../base/error.ts';
 import { gitUrlHost } from '../../remote/github/server.ts';
-import { withMovedPages } from './manual.ts';
+import { withMovedPageRedirects } from './manual.ts';
 import { PACKAGE_JSON, withMissingScripts } from './owner-files.ts';
-import { bundledRelease, ORIGIN_PATH, PROGRAM_PATH } from './program-files.ts';
+import { bundledRelease, PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH } from './program-files.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 import type { ProgramRelease } from './release.ts';
 
@@ -27,7 +27,7 @@ export function runningRelease(): ProgramRelease {
  * Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT
  */
 export function releaseForUpdate(): ProgramRelease {
-  const release = withMovedPages(runningRelease(), readBytesIfExists('README.md')?.toString() ?? '');
+  const release = withMovedPageRedirects(runningRelease(), readBytesIfExists('README.md')?.toString() ?? '');
   return withMissingScripts(release, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);
 }
 
@@ -45,7 +45,7 @@ export async function runningProgramOrigin(): Promise<string | null> {
   const program = runningProgramPath();
   if (!program.endsWith(PROGRAM_PATH)) return null;
   const top = program.slice(0, -PROGRAM_PATH.length);
-  const copied = json(join(top, ORIGIN_PATH))['source'];
+  const copied = json(join(top, UPDATE_SOURCE_FILE_PATH))['source'];
   if (typeof copied === 'string') return copied;
   const { name, repository } = json(join(top, 'package.json')) as Package;
   if (name !== NAME) return null;

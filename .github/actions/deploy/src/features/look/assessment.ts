@@ -1,15 +1,15 @@
 import { compareReleases, seriesOf } from '#compiler/releases/compare.ts';
 import { RELEASE_SERIES, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
-import { downgradeWarning, requiredDetour } from '#compiler/releases/upgrade-path.ts';
+import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import { leaderRow } from '../../planner/world/rows.ts';
 import { type Known, unknown } from '../../planner/world/world.ts';
 import type { InventoryByAddress, RunningNode } from '../../remote/machine/machine-seen.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
-import { type ClusterMembers, hostsByRelease, type MemberRow } from '../../report/cluster-members.ts';
+import { type ClusterMemberRow, type ClusterMembers, hostsByRelease } from '../../report/cluster-members.ts';
 import { machineStates } from '../../report/machine-states.ts';
 import type { MachineState } from '../../report/machine-table.ts';
-import { clusterFindings, type LookFinding, worstFirst } from './findings.ts';
+import { clusterFindings, type LookFinding, sortFindingsBySeverity } from './findings.ts';
 import { machineFindings } from './machine-findings.ts';
 
 /** The result of the `look` command, from which both its page and its JSON are made. */
@@ -34,7 +34,7 @@ export function assessCluster(rows: ClusterSurvey, machines: InventoryByAddress 
     asked: seen.asked,
     releases,
     machines: machineStates(seen),
-    findings: worstFirst([...clusterFindings(seen), ...machineFindings(machines)]),
+    findings: sortFindingsBySeverity([...clusterFindings(seen), ...machineFindings(machines)]),
     next_release: oldest === undefined ? [] : releaseAdvice(oldest),
     bring_over: containerMigrationSteps(seen, machines),
     unseen: blindSpots(seen, machines),
@@ -51,8 +51,8 @@ function correctStaleRows(seen: ClusterSurvey, machines: InventoryByAddress): Cl
   if (led || Object.values(fe_settings).every(({ known }) => !known)) return seen;
   const isSilent = (host: string): boolean => fe_settings[host]?.known === false;
   const isGone = (host: string): boolean => isSilent(host) && machines[host]?.known === false;
-  const silent = new Set<MemberRow>();
-  const silenced = <R extends MemberRow>(row: R): R => {
+  const silent = new Set<ClusterMemberRow>();
+  const silenced = <R extends ClusterMemberRow>(row: R): R => {
     const shown = { ...row, alive: false };
     if (row.alive) silent.add(shown);
     return shown;
@@ -135,7 +135,7 @@ function releaseAdvice(release: string): string[] {
  * @param java the JDK version that the next series needs; null if it stays the same
  */
 function nextSeriesAdvice(from: string, to: string, java: number | null): string[] {
-  const first = requiredDetour('fe', from, to);
+  const first = directVersionChangeObstacle('fe', from, to);
   const back = downgradeWarning(from, to);
   return [
     `The next series is ${seriesOf(to)}, now at ${to}. Upgrade BEs first, then FEs, and the leader last.`,

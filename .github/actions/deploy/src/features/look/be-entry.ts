@@ -10,7 +10,7 @@ import type {
 import type { BackendRow } from '../../planner/world/world.ts';
 import type { RunningNode } from '../../remote/machine/machine-seen.ts';
 import type { SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
-import { type HostEntrySource, pathOnMachine, runningConf } from './entry-source.ts';
+import { type HostImportFacts, pathOnMachine, runningConf } from './entry-source.ts';
 import { importedConf, importedJvmOptions } from './imported-conf.ts';
 
 /** Where the compiler puts the data of the first BE, below `deploy_dir`. */
@@ -20,7 +20,7 @@ const DEFAULT_STORAGE = '/data/be/storage';
  * Describes the BEs of a machine.
  * @param deployDir its `deploy_dir`
  */
-export function beEntry(source: HostEntrySource, deployDir: string): Partial<WrittenHost> {
+export function importedBeSettings(source: HostImportFacts, deployDir: string): Partial<WrittenHost> {
   const { machine, note } = source;
   const all = machine.backends
     .toSorted((a, b) => a.heartbeat_port - b.heartbeat_port)
@@ -59,7 +59,7 @@ interface BackendFacts {
   readonly lines: SettingValues | null;
 }
 
-function backendFacts(row: BackendRow, { cluster, seen }: HostEntrySource): BackendFacts {
+function backendFacts(row: BackendRow, { cluster, seen }: HostImportFacts): BackendFacts {
   const node = seen?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
   const conf = runningConf(node);
   const lines = conf === null ? null : Object.fromEntries(conf);
@@ -71,7 +71,7 @@ function backendFacts(row: BackendRow, { cluster, seen }: HostEntrySource): Back
 const heartbeatPort = (node: RunningNode): number =>
   Number(runningConf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
 
-function instanceEntry(one: BackendFacts, source: HostEntrySource): WrittenBeInstance {
+function instanceEntry(one: BackendFacts, source: HostImportFacts): WrittenBeInstance {
   const { cluster, note } = source;
   const { row, settings } = one;
   const who = `the BE on ${row.host}`;
@@ -127,7 +127,7 @@ const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}
 });
 
 /** Returns the ports that are not StarRocks' defaults. */
-function nonDefaultPorts({ row, settings }: BackendFacts, note: HostEntrySource['note']): WrittenBePorts {
+function nonDefaultPorts({ row, settings }: BackendFacts, note: HostImportFacts['note']): WrittenBePorts {
   if (row.be_port < 0) note(`the BE on ${row.host} has never answered, so its ports are not known`);
   const ports = runningPorts(row, settings?.['starlet_port']);
   const other = bePortNames.filter(name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name));
@@ -137,7 +137,7 @@ function nonDefaultPorts({ row, settings }: BackendFacts, note: HostEntrySource[
 function storageEntry(
   { path, medium }: StorageDisk,
   one: BackendFacts,
-  note: HostEntrySource['note'],
+  note: HostImportFacts['note'],
 ): WrittenStorageFolder[] {
   const { row, node } = one;
   if (node === undefined) {
@@ -158,7 +158,7 @@ function storageEntry(
 }
 
 /** Describes the compute node of a machine. cluster.yaml allows only one for each machine. */
-export function cnEntry({ machine, seen, note }: HostEntrySource): Partial<WrittenHost> {
+export function importedCnSettings({ machine, seen, note }: HostImportFacts): Partial<WrittenHost> {
   const [row, ...others] = machine.compute_nodes;
   if (row === undefined) return {};
   for (const { heartbeat_port } of others)

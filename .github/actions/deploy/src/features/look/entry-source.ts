@@ -5,7 +5,7 @@ import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import type { MachineMembers } from '../../report/cluster-members.ts';
 
 /** The facts about one machine from which its entry under `hosts` in cluster.yaml is made. */
-export interface HostEntrySource {
+export interface HostImportFacts {
   readonly machine: MachineMembers;
   readonly cluster: ClusterSurvey;
   /** null if the machine was not seen over SSH. */

@@ -7,7 +7,7 @@ import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import { toConfSyntax } from '../../planner/world/conf-values.ts';
 import type { RunningNode } from '../../remote/machine/machine-seen.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
-import { type HostEntrySource, pathOnMachine, runningConf } from './entry-source.ts';
+import { type HostImportFacts, pathOnMachine, runningConf } from './entry-source.ts';
 import { importedConf, importedJvmOptions } from './imported-conf.ts';
 
 export const DEFAULT_DEPLOY_DIR = schema.definitions.deploy_dir.default;
@@ -16,7 +16,7 @@ export const DEFAULT_DEPLOY_DIR = schema.definitions.deploy_dir.default;
 const DEFAULT_META = '/data/fe/meta';
 
 /** Describes the FE of a machine. */
-export function feEntry(source: HostEntrySource): Partial<WrittenHost> {
+export function importedFeSettings(source: HostImportFacts): Partial<WrittenHost> {
   const { machine, seen, note } = source;
   if (machine.frontend === null) return { fe: 'none' };
   const who = `the FE on ${machine.address}`;
@@ -38,7 +38,7 @@ export function feEntry(source: HostEntrySource): Partial<WrittenHost> {
  * Returns the settings that differ from the defaults, under their names in the conf file. If that file cannot be
  * read, they come from the running FE.
  */
-function changedSettings(source: HostEntrySource, node: RunningNode | undefined): SettingValues {
+function changedSettings(source: HostImportFacts, node: RunningNode | undefined): SettingValues {
   const { machine, cluster, release, note } = source;
   const answer = cluster.fe_settings[machine.address];
   const running = Object.entries(answer?.known === true ? answer.value : {});
@@ -61,7 +61,7 @@ function changedSettings(source: HostEntrySource, node: RunningNode | undefined)
   return Object.fromEntries([...lines].filter(([name, value]) => isFeDefault(present(name), value, release) !== true));
 }
 
-function reportedSettings(running: readonly [string, string][], { release, note }: HostEntrySource): SettingValues {
+function reportedSettings(running: readonly [string, string][], { release, note }: HostImportFacts): SettingValues {
   // Leave out settings that an FE derives from its machine at each start: cluster.yaml needs none of them.
   const all = running
     .filter(([name]) => !isDerivedFromMachine(name))
@@ -74,7 +74,7 @@ function reportedSettings(running: readonly [string, string][], { release, note 
   );
 }
 
-function metadataEntry({ meta, container }: RunningNode, who: string, source: HostEntrySource): Partial<WrittenHost> {
+function metadataEntry({ meta, container }: RunningNode, who: string, source: HostImportFacts): Partial<WrittenHost> {
   const { note } = source;
   if (meta === null) return {};
   const path = pathOnMachine(meta.path, container);
@@ -90,7 +90,7 @@ function metadataEntry({ meta, container }: RunningNode, who: string, source: Ho
 /**
  * Whether a BE keeps data inside this folder at a place that the compiler would refuse if the folder were `deploy_dir`.
  */
-function isInTheWayOfData(folder: string, { machine, cluster, seen }: HostEntrySource): boolean {
+function isInTheWayOfData(folder: string, { machine, cluster, seen }: HostImportFacts): boolean {
   const paths = machine.backends.flatMap(({ id }) => {
     const disks = cluster.disks[id];
     return disks?.known === true ? disks.value.map(({ path }) => path) : [];

@@ -3,7 +3,7 @@ import { isAtLeast, releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { parseShownBytes } from '../../planner/world/gates.ts';
-import { rowEndpoint } from '../../planner/world/rows.ts';
+import { memberEndpoint } from '../../planner/world/rows.ts';
 import { STATISTICS_DATABASE } from '../../remote/starrocks/replicas.ts';
 import type { ClusterSurvey, SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
@@ -20,7 +20,12 @@ export interface LookFinding {
   readonly todo: string;
 }
 
-export const badFinding = (code: string, text: string, todo = ''): LookFinding => ({ level: 'bad', code, text, todo });
+export const failureFinding = (code: string, text: string, todo = ''): LookFinding => ({
+  level: 'bad',
+  code,
+  text,
+  todo,
+});
 export const warningFinding = (code: string, text: string, todo = ''): LookFinding => ({
   level: 'warning',
   code,
@@ -28,14 +33,14 @@ export const warningFinding = (code: string, text: string, todo = ''): LookFindi
   todo,
 });
 
-export const worstFirst = (all: readonly LookFinding[]): LookFinding[] => [
+export const sortFindingsBySeverity = (all: readonly LookFinding[]): LookFinding[] => [
   ...all.filter(({ level }) => level === 'bad'),
   ...all.filter(({ level }) => level === 'warning'),
 ];
 
 /** Returns the faults and risks that StarRocks' own answers show. */
 export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): LookFinding[] =>
-  worstFirst([
+  sortFindingsBySeverity([
     ...nodeFindings(seen),
     ...quorumFindings(seen),
     ...tabletFindings(seen),
@@ -51,7 +56,7 @@ function nodeFindings(seen: ClusterMembers): LookFinding[] {
   const leaderless = led
     ? []
     : [
-        badFinding(
+        failureFinding(
           'no-leader',
           'No FE leads, so nothing can be loaded or changed. The asked FE told what it remembers.',
           'Start the FEs that are down: more than half of the voting ones must run.',
@@ -73,12 +78,12 @@ function nodeFindings(seen: ClusterMembers): LookFinding[] {
     ...nodes
       .filter(({ alive }) => !alive)
       .map(({ state, kind, code, host, last_heartbeat, err_msg }) => {
-        if (state === 'unknown') return badFinding(code, `The ${kind} on ${host} does not answer.`);
+        if (state === 'unknown') return failureFinding(code, `The ${kind} on ${host} does not answer.`);
         const since = last_heartbeat === null ? '' : `, last seen ${last_heartbeat} UTC`;
         // Show the error message only for a BE or CN. An FE's is of no use: 3.3 says
         // `Cannot invoke "String.length()" because "s" is null`.
         const why = kind === 'FE' || err_msg === '' ? '' : `: ${err_msg.trim().replace(/\.+$/, '')}`;
-        return badFinding(code, `The ${kind} on ${host} is down${since}${why}.`);
+        return failureFinding(code, `The ${kind} on ${host} is down${since}${why}.`);
       }),
     ...backends
       .filter(({ system_decommissioned }) => system_decommissioned)
@@ -106,7 +111,7 @@ function tabletFindings({ tablets: seen }: ClusterSurvey): LookFinding[] {
   return [
     own_unhealthy === unhealthy
       ? warningFinding('tablets-unhealthy', `${count}, only in StarRocks' own database ${STATISTICS_DATABASE}.`, todo)
-      : badFinding('tablets-unhealthy', `${count}: a replica is missing, lags behind, or is to move.`, todo),
+      : failureFinding('tablets-unhealthy', `${count}: a replica is missing, lags behind, or is to move.`, todo),
   ];
 }
 
@@ -132,7 +137,7 @@ function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): Lo
       const name = `${disk.path} of the BE on ${host}`;
       if (disk.state !== 'ONLINE')
         return [
-          badFinding(
+          failureFinding(
             'disk-broken',
             `The disk ${name} is ${disk.state}.`,
             'Look for I/O errors in be.WARNING and dmesg.',
@@ -140,7 +145,7 @@ function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): Lo
         ];
       const full = `The disk ${name} is ${Math.floor(disk.used_percent)} % full, with ${disk.free} free`;
       if (refusesLoads(disk, settings))
-        return [badFinding('disk-full', `${full}: StarRocks refuses loads.`, 'Delete data, or add disks and BEs.')];
+        return [failureFinding('disk-full', `${full}: StarRocks refuses loads.`, 'Delete data, or add disks and BEs.')];
       return disk.used_percent >= fills ? [warningFinding('disk-filling', `${full}.`)] : [];
     });
   });
@@ -213,7 +218,7 @@ function settingFindings({ frontends, backends, fe_settings, be_settings }: Clus
   const alive = ofBes === null ? [] : backends.filter(row => row.alive);
   const named = alive.map(row => {
     const alone = alive.filter(({ host }) => host === row.host).length === 1;
-    return [alone ? row.host : rowEndpoint(row), row] as const;
+    return [alone ? row.host : memberEndpoint(row), row] as const;
   });
   const bes = new Map(named.map(([name, { id }]) => [name, ofBes?.[id] ?? {}]));
   return [

@@ -1,25 +1,25 @@
 import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
-import { acceptsMount, containerConfFolder } from '#compiler/rules/container-files.ts';
+import { containerConfFolder, isAllowedFileMount } from '#compiler/rules/container-files.ts';
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import type { WrittenHost } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import type { InventoryContainer } from '../../remote/machine/machine-seen.ts';
-import { beEntry, cnEntry } from './be-entry.ts';
-import type { HostEntrySource } from './entry-source.ts';
-import { DEFAULT_DEPLOY_DIR, feEntry } from './fe-entry.ts';
+import { importedBeSettings, importedCnSettings } from './be-entry.ts';
+import type { HostImportFacts } from './entry-source.ts';
+import { DEFAULT_DEPLOY_DIR, importedFeSettings } from './fe-entry.ts';
 
 /** Describes one machine as it runs now, with everything that differs from the defaults of cluster.yaml. */
-export function importedHostEntry(source: HostEntrySource): WrittenHost {
+export function importedHostEntry(source: HostImportFacts): WrittenHost {
   const { machine, seen, note } = source;
   const [location, ...others] = [...new Set(machine.backends.map(row => row.location))];
   if (others.length > 0) note(`the BEs of ${machine.address} have different locations, and a machine has one`);
   const containers = (seen?.nodes ?? []).flatMap(({ container }) => container ?? []);
   const names = Object.fromEntries(containers.flatMap(({ extra_hosts }) => extra_hosts));
-  const fe = feEntry(source);
+  const fe = importedFeSettings(source);
   const services = {
     ...fe,
-    ...beEntry(source, fe.deploy_dir ?? DEFAULT_DEPLOY_DIR),
-    ...cnEntry(source),
+    ...importedBeSettings(source, fe.deploy_dir ?? DEFAULT_DEPLOY_DIR),
+    ...importedCnSettings(source),
     ...environmentEntry('fe', source),
     ...environmentEntry('be', source),
   };
@@ -36,7 +36,7 @@ export function importedHostEntry(source: HostEntrySource): WrittenHost {
 }
 
 /** Nodes that run as another user than root keep that user, who owns their data. */
-function runAsEntry({ machine, seen, note }: HostEntrySource): Partial<WrittenHost> {
+function runAsEntry({ machine, seen, note }: HostImportFacts): Partial<WrittenHost> {
   const [user, ...others] = new Set((seen?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
   if (others.length > 0) note(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
   // Set `run_as` only if the machine was inspected as root: the next container must start as root, because only root
@@ -48,7 +48,7 @@ function runAsEntry({ machine, seen, note }: HostEntrySource): Partial<WrittenHo
 const LIMITS = schema.definitions.ulimits.properties;
 
 /** Docker may be unable to raise limits above those that run now, so lower ones are kept. */
-function ulimitsEntry({ seen }: HostEntrySource): Partial<WrittenHost> {
+function ulimitsEntry({ seen }: HostImportFacts): Partial<WrittenHost> {
   const lower = (['nofile', 'nproc'] as const).flatMap(name => {
     const { minimum, default: byDefault } = LIMITS[name];
     const least = Math.min(...(seen?.nodes ?? []).map(({ limits }) => Number(limits[name])).filter(Number.isFinite));
@@ -57,7 +57,7 @@ function ulimitsEntry({ seen }: HostEntrySource): Partial<WrittenHost> {
   return lower.length === 0 ? {} : { ulimits: Object.fromEntries(lower) };
 }
 
-function environmentEntry(kind: 'fe' | 'be', { seen }: HostEntrySource): Partial<WrittenHost> {
+function environmentEntry(kind: 'fe' | 'be', { seen }: HostImportFacts): Partial<WrittenHost> {
   const container = seen?.nodes.find(node => node.kind === kind)?.container;
   const set = Object.entries(container?.env ?? {}).filter(
     ([name]) => !isReservedEnvName(name) && !isAppEnvVariable(name),
@@ -69,7 +69,7 @@ function environmentEntry(kind: 'fe' | 'be', { seen }: HostEntrySource): Partial
 const KNOWN_MOUNT = /\/(meta|log|plugins|storage(-\d+)?|(fe|be|cn)\.conf)$|^\/opt\/starrocks\/run\//;
 
 /** Describes the other mounts: files beside the conf file, certificates, keytabs. */
-function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostEntrySource): Partial<WrittenHost> {
+function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostImportFacts): Partial<WrittenHost> {
   const node = seen?.nodes.find(one => one.kind === kind);
   const disks = machine.backends.flatMap(({ id }) => {
     const answer = cluster.disks[id];
@@ -88,7 +88,7 @@ function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostEnt
       !isUnusedScript(target, settings) &&
       !used.some(path => path === target || path.startsWith(`${target}/`)),
   );
-  const taken = mounts.filter(([target, source]) => acceptsMount(kind, target, source));
+  const taken = mounts.filter(([target, source]) => isAllowedFileMount(kind, target, source));
   const others = mounts.filter(mount => !taken.includes(mount)).map(([target]) => target);
   if (others.length > 0)
     note(

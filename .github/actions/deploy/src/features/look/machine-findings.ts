@@ -5,7 +5,13 @@ import { javaOptionsOf, parseHandWrittenConf } from '../../planner/world/conf-va
 import type { InventoryByAddress, MachineInventory, RunningNode } from '../../remote/machine/machine-seen.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
-import { badFinding, differingSettings, differingSettingText, type LookFinding, warningFinding } from './findings.ts';
+import {
+  differingSettings,
+  differingSettingText,
+  failureFinding,
+  type LookFinding,
+  warningFinding,
+} from './findings.ts';
 
 type ReachedMachines = readonly (readonly [address: string, machine: MachineInventory])[];
 
@@ -29,7 +35,9 @@ const metadataDiskFindings = (reached: ReachedMachines): LookFinding[] =>
       const text = `The disk with the metadata of the FE on ${address} (${meta.path}) has ${formatGigabytes(meta.free)} free.`;
       const todo = `Below ${formatGigabytes(MIN_META_FREE_BYTES)} the FE stops.`;
       return [
-        meta.free < MIN_META_FREE_BYTES ? badFinding('meta-disk', text, todo) : warningFinding('meta-disk', text, todo),
+        meta.free < MIN_META_FREE_BYTES
+          ? failureFinding('meta-disk', text, todo)
+          : warningFinding('meta-disk', text, todo),
       ];
     }),
   );

@@ -2,30 +2,30 @@ import { DeployError, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import type { ClusterRows } from '../../planner/world/world.ts';
-import type { Env } from '../../remote/github/client.ts';
+import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { secretValue } from '../../remote/repository/secrets.ts';
 import {
   type FeQueryOptions,
   type MachineRoute,
   observeCluster,
-  sqlAccessTo,
+  sqlAccessToFe,
 } from '../../remote/starrocks/cluster-state.ts';
 import { RETRY_AGAIN, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
 import { auditRecord } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
 import { writeAuditRecord } from '../../run/audit-records.ts';
 import { rejectHostSelection } from '../../run/chosen-hosts.ts';
-import type { OnProgress } from '../../run/contract.ts';
-import { type ClusterMachines, clusterMachinesAt, initialWorld } from '../../run/fleet.ts';
+import type { ProgressCallback } from '../../run/contract.ts';
+import { type ClusterMachines, clusterMachinesLimitedTo, initialWorld } from '../../run/fleet.ts';
 import { closeMachines, runWithGracePeriod } from '../../run/frame.ts';
 import { lockHosts } from '../../run/locks.ts';
 import { buildRunReport } from '../../run/make-report.ts';
 import { TaskSteps } from '../../run/own-steps.ts';
 import { prepareRun, type RunInput } from '../../run/prepare-run.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
-import { unreachedProblems } from '../../run/unreached-problems.ts';
-import { findPassword, type PasswordChange, passwordWeakness, replacePassword } from './replace-password.ts';
+import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
+import { findWorkingPassword, type PasswordChange, passwordWeakness, replacePassword } from './replace-password.ts';
 
 /** A user's old and new password, with the environment variables that hold them. */
 export interface PasswordChangeRequest extends PasswordChange {
@@ -42,8 +42,8 @@ export interface PasswordChangeRequest extends PasswordChange {
 export async function changePassword(
   input: RunInput,
   { variable, value }: NewPassword,
-  env: Env,
-  onProgress: OnProgress,
+  env: ProcessEnvironment,
+  onProgress: ProgressCallback,
   signal: AbortSignal,
 ): Promise<RunReport> {
   const { cluster } = await readDesiredState(input.generated);
@@ -91,7 +91,7 @@ export async function runPasswordChange(
   const started = new Date();
   // Connect only to machines with an FE, because only FEs check passwords.
   const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
-  const machines = clusterMachinesAt(frontends, { ...options, password: change.old });
+  const machines = clusterMachinesLimitedTo(frontends, { ...options, password: change.old });
   const progress: Progress = { steps: new TaskSteps(), hosts: [], problems: [], notes: [] };
   const { timeouts, fe_ports } = desired.cluster;
   const login = {
@@ -129,7 +129,7 @@ async function carryOut(run: Run): Promise<void> {
     await lockHosts(options, machines, initialWorld(hosts, leader.rows), []);
     if (options.signal.aborted) throw new DeployError(cutShort);
     doing(step.title);
-    await progress.steps.next(() => replacePassword(sqlAccessTo(leader.ask, login), change).then(() => null));
+    await progress.steps.next(() => replacePassword(sqlAccessToFe(leader.ask, login), change).then(() => null));
   }
   doing('logging in at every FE');
   progress.hosts = await loginEverywhere(fes, run, leader.rows);
@@ -150,7 +150,7 @@ interface Leader {
 /** @throws DeployError E_PASSWORD_WRONG, E_NO_LEADER, or the reason why no machine was reached */
 async function findLeader(fes: readonly MachineRoute[], { machines, change, login }: Run): Promise<Leader> {
   const seen = await Promise.all(
-    fes.map(async ask => ({ ask, has: await findPassword(ask, login, [change.old, change.wanted]) })),
+    fes.map(async ask => ({ ask, has: await findWorkingPassword(ask, login, [change.old, change.wanted]) })),
   );
   const strange = seen.filter(({ has }) => has === 'another').map(({ ask }) => ask.address);
   const reasons: string[] = [];
@@ -168,7 +168,7 @@ async function findLeader(fes: readonly MachineRoute[], { machines, change, logi
     if (!rows.known) reasons.push(`${ask.address}: ${rows.reason}`);
   }
   if (strange.length > 0) throw wrongPasswordError(change);
-  const [first, ...others] = unreachedProblems(machines.unreached, null);
+  const [first, ...others] = unreachedMachineProblems(machines.unreached, null);
   if (seen.length > 0 || first === undefined) throw noLeaderError(change.user, reasons);
   throw new DeployError({ ...first, step: 'password', detail: others.map(({ message }) => message) });
 }
@@ -212,7 +212,7 @@ type LoginResult = Pick<HostReport, 'outcome' | 'why'>;
 
 function loginAt(ask: MachineRoute, { change, login, progress, replay }: Run): Promise<LoginResult> {
   return withRetries<LoginResult>(replay, async isLate => {
-    const has = await findPassword(ask, login, [change.wanted, change.old]);
+    const has = await findWorkingPassword(ask, login, [change.wanted, change.old]);
     if (has !== 'another' && !has.known) return { outcome: 'not-reached', why: has.reason };
     if (has !== 'another' && has.value === change.wanted)
       return {

@@ -4,7 +4,7 @@ import type { SqlConnection } from '../../remote/starrocks/client.ts';
 import { type FeQueryOptions, type MachineRoute, withNodeStreams } from '../../remote/starrocks/cluster-state.ts';
 import { isPasswordError, logInToFe, type SqlAccess, setPassword } from '../../remote/starrocks/login.ts';
 import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
-import { errorClause } from '../../remote/starrocks/sql-failure.ts';
+import { errorMessageAsClause } from '../../remote/starrocks/sql-failure.ts';
 
 /** How a run reaches one FE, whatever its user's password is. */
 type AccessWithoutPassword = Omit<SqlAccess, 'password'>;
@@ -49,14 +49,14 @@ async function logInWithAny(
  * Finds out which of these passwords the user has on one FE. Tries them in this order, then none.
  * @returns the password, null for none; `another` if the FE takes none of them; unknown if it does not answer
  */
-export const findPassword = (
+export const findWorkingPassword = (
   fe: MachineRoute,
   { query_port, ...options }: FeQueryOptions,
   passwords: readonly (string | null)[],
 ): Promise<Known<string | null> | 'another'> =>
   withNodeStreams(fe, query_port, options, connect => logInWithAny({ connect, ...options }, passwords)).then(
     opened => (opened === null ? 'another' : known(opened.password)),
-    error => unknown(errorClause(error)),
+    error => unknown(errorMessageAsClause(error)),
   );
 
 /**

@@ -4,7 +4,7 @@ import { shellQuote } from '../../base/shell-text.ts';
 import { hasNoNodes } from '../world/placement.ts';
 import { markerOfOtherCluster } from '../world/strangers.ts';
 import { type ObservedMachine, reachedMachines, type World } from '../world/world.ts';
-import { type Condition, evaluateCondition, refusalsOfResults } from './condition.ts';
+import { blockingConditionProblems, type Condition, evaluateCondition } from './condition.ts';
 
 /** The machine must not belong to another cluster. If it does, all its other problems are about that cluster. */
 export const NOT_IN_OTHER_CLUSTER: Condition = {
@@ -39,7 +39,7 @@ export function otherClusterProblems(desired: ClusterJson, { hosts }: World): Pr
       machine === undefined
         ? null
         : evaluateCondition(NOT_IN_OTHER_CLUSTER, { host, machine, fleet: { desired, machines } });
-    return found === null ? [] : refusalsOfResults(host.address, [found]);
+    return found === null ? [] : blockingConditionProblems(host.address, [found]);
   });
 }
 

@@ -4,7 +4,7 @@ import type { Condition } from './condition.ts';
 import { DISK_CONDITIONS } from './disks.ts';
 import { DOCKER_CONDITIONS } from './docker.ts';
 import { HARDWARE_CONDITIONS } from './hardware.ts';
-import { CONTAINER_HOSTS_CURRENT, HOST_NAMES_RESOLVE } from './host-names.ts';
+import { CONTAINER_HOSTS_FILE_IS_CURRENT, HOST_NAMES_RESOLVE } from './host-names.ts';
 import { KERNEL_CONDITIONS } from './kernel.ts';
 import { NETWORK_CONDITIONS } from './network.ts';
 import { NEXT_BOOT_CONDITIONS } from './next-boot.ts';
@@ -19,7 +19,7 @@ export const MACHINE_CONDITIONS: readonly Condition[] = [
   ...KERNEL_CONDITIONS,
   ...CLOCK_CONDITIONS,
   HOST_NAMES_RESOLVE,
-  CONTAINER_HOSTS_CURRENT,
+  CONTAINER_HOSTS_FILE_IS_CURRENT,
   ...NETWORK_CONDITIONS,
   ...PORT_CONDITIONS,
   ...NEXT_BOOT_CONDITIONS,

@@ -39,7 +39,7 @@ export const CLOCK_FIX: Fix = {
   command: 'sudo chronyc makestep',
 };
 
-export const CLOCK_AGREES: Condition = {
+export const CLOCK_MATCHES_FRONTENDS: Condition = {
   name: 'clock agrees with this one',
   on: 'all',
   before: 'anything',
@@ -73,5 +73,5 @@ export const CLOCK_CONDITIONS: readonly Condition[] = [
       return safeFix(client === 'on' || client === 'off' ? todo[client] : other, enableTimeSync(examined));
     },
   }),
-  CLOCK_AGREES,
+  CLOCK_MATCHES_FRONTENDS,
 ];

@@ -123,7 +123,7 @@ export function evaluateCondition(condition: Condition, examined: MachineEvidenc
 }
 
 /** Returns a problem for each result that makes a deploy refuse. */
-export const refusalsOfResults = (host: string, found: readonly ConditionResult[]): Problem[] =>
+export const blockingConditionProblems = (host: string, found: readonly ConditionResult[]): Problem[] =>
   found.flatMap(one =>
     one.code === null ? [] : [{ code: one.code, host, step: 'plan', message: one.says, hint: fixText(one) }],
   );

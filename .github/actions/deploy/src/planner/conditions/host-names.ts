@@ -152,7 +152,7 @@ const renew = ({ path, names }: OldCopy): MachineChange =>
     ...names.map(({ name, address }) => `${address} ${name}`),
   );
 
-export const CONTAINER_HOSTS_CURRENT = conditionFromFacts({
+export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromFacts({
   name: 'names in running containers',
   on: 'named',
   before: 'change',

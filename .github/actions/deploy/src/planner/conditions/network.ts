@@ -293,7 +293,7 @@ export const REVERSE_LOOKUP_ANSWERS = conditionFromFacts({
 });
 
 /** Name of a fact that the other machines supply: `yes` if one of them cannot reach this one, `no` if all can. */
-export const SHUT_OUT_FACT = 'shut_out';
+export const UNREACHABLE_FROM_PEERS_FACT = 'shut_out';
 
 export const NETWORK_CONDITIONS: readonly Condition[] = [
   SSH_FORWARDS_PORTS,
@@ -312,11 +312,11 @@ export const NETWORK_CONDITIONS: readonly Condition[] = [
         'for one in firewalld ufw; do timeout 3 systemctl is-active --quiet "$one" 2>/dev/null && printf "%s " "$one"; done',
     },
     wrong: ({ firewall: seen }, { host, answer }) =>
-      seen !== '' && answer?.machine[SHUT_OUT_FACT] !== 'no' && `${seen.trim()} runs on ${host.address}.`,
+      seen !== '' && answer?.machine[UNREACHABLE_FROM_PEERS_FACT] !== 'no' && `${seen.trim()} runs on ${host.address}.`,
     why: 'It may block connections that nodes need.',
     fix: examined => {
       const fix = safeFix('Open the ports of the cluster to its machines, in the firewall', openPorts(examined));
-      return examined.answer?.machine[SHUT_OUT_FACT] === 'yes' ? fix : manualFix(fix);
+      return examined.answer?.machine[UNREACHABLE_FROM_PEERS_FACT] === 'yes' ? fix : manualFix(fix);
     },
   }),
 ];

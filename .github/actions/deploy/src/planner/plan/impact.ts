@@ -13,7 +13,7 @@ import {
   isNodeUp,
   readOnlyView,
 } from '../world/cluster-view.ts';
-import { majority, maxBackendsDown, tabletTargets } from '../world/gates.ts';
+import { backendsAcceptingTablets, majority, maxBackendsDown } from '../world/gates.ts';
 import { runsReleaseAtLeast } from '../world/graceful-exit.ts';
 import type { Operation } from '../world/operation.ts';
 import { isVoter } from '../world/rows.ts';
@@ -136,7 +136,7 @@ function clientEffects(v: ClusterView, operations: readonly Operation[]): string
   const stopped = stoppedNodes(operations);
   const cut = stoppedNodes(operations.filter(operation => !('graceful' in operation)));
   const frontends = allFrontends(v).filter(node => stopped.has(node.key) && !isNodeDown(node));
-  const backends = tabletTargets(v, []);
+  const backends = backendsAcceptingTablets(v, []);
   const all = countMachines(backends);
   const left = countMachines(backends.filter(node => !stopped.has(node.key)));
   const needed = v.desired.default_replication_num;

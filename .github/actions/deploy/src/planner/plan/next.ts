@@ -1,21 +1,21 @@
-import type { Intent } from '../../base/verbs.ts';
+import type { PlannerIntent } from '../../base/verbs.ts';
 import { adoptContainers, refuseMismatchedContainers } from '../rules/adopt.ts';
-import { readmitAfterFailure, readmitBackends } from '../rules/blacklist.ts';
+import { unblacklistAfterFailure, unblacklistHealthyBackends } from '../rules/blacklist.ts';
 import {
   addBackends,
   addNodes,
+  moveAsideDroppedFeMetadata,
+  moveAsideUnusableMetadata,
   registerFrontends,
-  setMetadataOfDroppedAside,
-  setUnusableMetadataAside,
 } from '../rules/join.ts';
 import {
   awaitLeader,
   awaitLeaderIfBalancingOff,
   awaitLeaderIfFrontendRuns,
+  bootstrapNewCluster,
   coldStart,
-  foundCluster,
+  moveAsidePartialFounderMetadata,
   refuseLostMajority,
-  setPartialMetadataOfFounderAside,
 } from '../rules/leader.ts';
 import {
   awaitDrains,
@@ -34,7 +34,7 @@ import { copyBackendData, renameOldDataFolders } from '../rules/move-data.ts';
 import { updateBackendAddresses } from '../rules/new-address.ts';
 import { uploadFilesAndPullImages } from '../rules/prepare.ts';
 import {
-  endReboots,
+  markRebootsDone,
   planReboots,
   rebootNextMachine,
   refuseReboot,
@@ -43,11 +43,11 @@ import {
 } from '../rules/reboot.ts';
 import { deployRefusals, repairRefusals, singleMachineProblems, withoutBlockedMachines } from '../rules/refusals.ts';
 import {
-  dropUndeclaredRows,
+  dropUndeclaredMembers,
   refuseRenamedNodes,
   registerBackends,
-  startBackendsAsTheyAre,
-  startFrontendsAsTheyAre,
+  startExistingBeContainers,
+  startExistingFeContainers,
   stopSelectedNodes,
 } from '../rules/repair.ts';
 import {
@@ -68,11 +68,11 @@ import {
 } from '../rules/start-nodes.ts';
 import { awaitProxies, awaitTools, refreshToolMachines, removeTools, startTools } from '../rules/tools.ts';
 import {
-  createImageAfterDowngrade,
-  createImageBeforeReleaseChange,
+  checkpointMetadataAfterDowngrade,
+  checkpointMetadataBeforeReleaseChange,
   restoreBalancing,
   restoreBalancingAfterReleaseChange,
-  saveUpgradeSwitches,
+  saveBalancingSettings,
   suspendBalancing,
 } from '../rules/upgrade.ts';
 import {
@@ -81,7 +81,7 @@ import {
   postponeUnfixableDrift,
   refreshFiles,
   savePeerLists,
-  unlessReleaseChanges,
+  skipDuringReleaseChange,
 } from '../rules/without-restart.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import type { PlannerDecision } from '../world/step.ts';
@@ -107,21 +107,21 @@ const CONVERGE: readonly Rule[] = [
   stopBackendWithoutData,
   uploadFilesAndPullImages,
   // Rules for a cluster without a leader.
-  setPartialMetadataOfFounderAside,
-  foundCluster,
+  moveAsidePartialFounderMetadata,
+  bootstrapNewCluster,
   refuseLostMajority,
   coldStart,
   awaitLeader,
   // Rules that need a leader.
-  readmitBackends,
+  unblacklistHealthyBackends,
   applyBySql('password'),
   applyBySql('volume'),
   // After the storage volume, because the user gets a database for `--check-writes`.
   applyBySql('user'),
   updateBackendAddresses,
   cancelDrains,
-  setUnusableMetadataAside,
-  setMetadataOfDroppedAside,
+  moveAsideUnusableMetadata,
+  moveAsideDroppedFeMetadata,
   startFrontendsThatAreDown,
   registerFrontends,
   awaitFrontends,
@@ -135,18 +135,18 @@ const CONVERGE: readonly Rule[] = [
   awaitBackends,
   renameOldDataFolders,
   removeDeadFrontends,
-  unlessReleaseChanges(applyBySql('set')),
+  skipDuringReleaseChange(applyBySql('set')),
   restartFrontendsBeforeShrinking,
   changeRoles,
   removeLeftoverContainers,
   removeFrontends,
   applyBySql('label'),
   removeDeadBackends,
-  createImageBeforeReleaseChange,
-  saveUpgradeSwitches,
+  checkpointMetadataBeforeReleaseChange,
+  saveBalancingSettings,
   suspendBalancing,
   // Restarts wait for tablets that the cluster repairs only with these settings.
-  createImageAfterDowngrade,
+  checkpointMetadataAfterDowngrade,
   restoreBalancingAfterReleaseChange,
   drainBackendsBlockingRestarts,
   copyBackendData,
@@ -155,7 +155,7 @@ const CONVERGE: readonly Rule[] = [
   savePeerLists,
   postponeUnfixableDrift,
   // A variable may be new in the release that has just been rolled out.
-  unlessReleaseChanges(applyBySql('variables')),
+  skipDuringReleaseChange(applyBySql('variables')),
   removeBackends,
   drainBackends,
   // Proxies and monitoring come after the nodes, because the cluster works without them.
@@ -167,9 +167,9 @@ const CONVERGE: readonly Rule[] = [
 ];
 
 /** Each repair command does only its own task, and nothing else that a deploy would do. */
-const RULES_BY_INTENT: Readonly<Record<Intent, readonly Rule[]>> = {
+const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   converge: CONVERGE,
-  restart: [refuseUnsafe, awaitLeader, readmitBackends, awaitStartedNodes, restartSelectedNodes],
+  restart: [refuseUnsafe, awaitLeader, unblacklistHealthyBackends, awaitStartedNodes, restartSelectedNodes],
   register: [
     refuseUnsafe,
     awaitLeader,
@@ -179,18 +179,18 @@ const RULES_BY_INTENT: Readonly<Record<Intent, readonly Rule[]>> = {
     updateBackendAddresses,
     registerBackends,
   ],
-  drop: [refuseUnsafe, awaitLeader, refuseRenamedNodes, dropUndeclaredRows],
+  drop: [refuseUnsafe, awaitLeader, refuseRenamedNodes, dropUndeclaredMembers],
   stop: [refuseUnsafe, stopSelectedNodes],
   start: [
     refuseUnsafe,
-    startFrontendsAsTheyAre,
+    startExistingFeContainers,
     awaitLeaderIfFrontendRuns,
-    startBackendsAsTheyAre,
-    readmitBackends,
+    startExistingBeContainers,
+    unblacklistHealthyBackends,
     awaitStartedNodes,
   ],
   adopt: [refuseUnsafe, refuseMismatchedContainers, uploadFilesAndPullImages, adoptContainers],
-  rebalance: [awaitLeaderIfBalancingOff, restoreBalancing, readmitAfterFailure],
+  rebalance: [awaitLeaderIfBalancingOff, restoreBalancing, unblacklistAfterFailure],
   reboot: [
     refuseUnsafe,
     refuseReboot,
@@ -198,11 +198,11 @@ const RULES_BY_INTENT: Readonly<Record<Intent, readonly Rule[]>> = {
     startRebootedFrontends,
     awaitLeader,
     startRebootedBackends,
-    readmitBackends,
+    unblacklistHealthyBackends,
     awaitStartedNodes,
     awaitRebootedNodes,
     awaitProxies,
-    endReboots,
+    markRebootsDone,
     rebootNextMachine,
   ],
 };

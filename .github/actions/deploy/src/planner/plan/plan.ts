@@ -1,20 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
-import { readmitWaveAfter } from '../rules/blacklist.ts';
+import { unblacklistWaveFor } from '../rules/blacklist.ts';
 import { STOP_WITHOUT_DATA_TITLE } from '../rules/lost-disks.ts';
 import { withoutBlockedMachines } from '../rules/refusals.ts';
 import { restartNextBackends } from '../rules/rolling-restart.ts';
 import { needsCanaryBackend, restartWithNewRelease } from '../rules/upgrade.ts';
-import { waitsForDrainedMemory } from '../rules/without-restart.ts';
-import { afterHeartbeats, afterWait, withHealthyContainers } from '../world/cluster-model.ts';
+import { needsMemoryOfDrainingBackend } from '../rules/without-restart.ts';
+import { withHealthyContainers, worldAfterHeartbeats, worldAfterWait } from '../world/cluster-model.ts';
 import {
   type BeNode,
   buildView,
   type ClusterView,
   initialRunMemory,
   isNodeUp,
-  needsNewDefinition,
+  needsNewContainerDefinition,
   type RunRequest,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
@@ -110,7 +110,7 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
     if (decision.kind === 'wait') {
       if (decision.days === true) draining = true;
       else waits = true;
-      const settled = afterWait(desired, at);
+      const settled = worldAfterWait(desired, at);
       // If the model cannot end this wait by itself, the plan ends here and the live run waits.
       open = JSON.stringify(settled) === JSON.stringify(at);
       if (open) {
@@ -146,9 +146,13 @@ interface Rollout {
  * While all these BEs work, no wave affects the next one, so one view serves hundreds of waves.
  */
 function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null {
-  const differ = v.backends.filter(needsNewDefinition);
+  const differ = v.backends.filter(needsNewContainerDefinition);
   if (v.request.intent !== 'converge' || needsCanaryBackend(v)) return null;
-  if (differ.some(node => pendingDataMoves(node.service, node.machine).length > 0 || waitsForDrainedMemory(v, node)))
+  if (
+    differ.some(
+      node => pendingDataMoves(node.service, node.machine).length > 0 || needsMemoryOfDrainingBackend(v, node),
+    )
+  )
     return null;
   // The drain of a BE that stays is cancelled once it has its new definition.
   if (!differ.every(node => isNodeUp(node, v.memory) && node.row?.system_decommissioned === false)) return null;
@@ -160,7 +164,7 @@ function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null
   if (actions.size - Number(actions.has('readmit')) > 1) return null;
   const hosts = [v.world.hosts];
   for (const decision of decisions) hosts.push(hostsAfter(decision, v, hosts.at(-1) ?? {}));
-  const end = afterHeartbeats(v.desired, { ...v.world, hosts: hosts.at(-1) ?? {} });
+  const end = worldAfterHeartbeats(v.desired, { ...v.world, hosts: hosts.at(-1) ?? {} });
   if (!isOnlyAbout(differ, v.world, end)) return null;
   let at = v.world;
   const waves = decisions.map((decision, index) => {
@@ -180,7 +184,7 @@ function decisionsOver(v: ClusterView, differ: readonly BeNode[]): readonly Wave
     if (decision?.kind !== 'wave') return null;
     decisions.push(decision);
     const done = keysOf(decision);
-    const readmission = readmitWaveAfter(decision.steps, left);
+    const readmission = unblacklistWaveFor(decision.steps, left);
     if (readmission?.kind === 'wave') decisions.push(readmission);
     left = left.filter(node => !done.has(node.key));
   }

@@ -1,7 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { updateFeData, updateMachine, withNewLeader } from '../world/build-world.ts';
-import { afterHeartbeats } from '../world/cluster-model.ts';
+import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
 import { withStoppedContainer } from '../world/machine-operations.ts';
 import {
@@ -86,7 +86,7 @@ export function possibleFaults({ world }: GroundTruth): SimulatedFault[] {
 export function injectFault(fault: SimulatedFault, desired: ClusterJson, truth: GroundTruth): GroundTruth {
   switch (fault.kind) {
     case 'crash':
-      return { ...truth, world: afterHeartbeats(desired, exited(truth.world, fault.host, fault.service)) };
+      return { ...truth, world: worldAfterHeartbeats(desired, exited(truth.world, fault.host, fault.service)) };
     case 'host-down':
       return hostDown(fault.host, desired, truth);
     case 'leader-moves':
@@ -96,10 +96,10 @@ export function injectFault(fault: SimulatedFault, desired: ClusterJson, truth: 
       const wiped = updateMachine(world, fault.host, machine =>
         updateFeData(machine, fe => ({ ...fe, meta: 'empty', cluster_id: null })),
       );
-      return { ...truth, world: afterHeartbeats(desired, wiped) };
+      return { ...truth, world: worldAfterHeartbeats(desired, wiped) };
     }
     case 'disk-full':
-      return { ...truth, world: afterHeartbeats(desired, withoutRoom(truth.world, desired, fault.host)) };
+      return { ...truth, world: worldAfterHeartbeats(desired, withoutRoom(truth.world, desired, fault.host)) };
     case 'unheard':
       return { ...truth, world: withoutBeats(truth.world, fault) };
   }
@@ -108,7 +108,7 @@ export function injectFault(fault: SimulatedFault, desired: ClusterJson, truth: 
 /** Brings back all machines that were down. Their containers start on their own. */
 export function recoverMachines(desired: ClusterJson, { world, away }: GroundTruth): GroundTruth {
   const hosts = Object.fromEntries(Object.entries(away).map(([host, machine]) => [host, known(machine)]));
-  return { world: afterHeartbeats(desired, { ...world, hosts: { ...world.hosts, ...hosts } }), away: {} };
+  return { world: worldAfterHeartbeats(desired, { ...world, hosts: { ...world.hosts, ...hosts } }), away: {} };
 }
 
 const exited = (world: World, host: string, service: string): World =>
@@ -120,7 +120,7 @@ function hostDown(host: string, desired: ClusterJson, { world, away }: GroundTru
   // The leader's rows must show the nodes dead, so their processes end before the machine becomes unreachable.
   let gone = world;
   for (const { service } of answer.value.containers) gone = exited(gone, host, service);
-  const settled = afterHeartbeats(desired, gone);
+  const settled = worldAfterHeartbeats(desired, gone);
   const silent = Object.keys(settled.answers).filter(key => key.startsWith(`${host}/`));
   const answers = Object.fromEntries(silent.map(key => [key, unknown('its machine does not answer')]));
   const hosts = { ...settled.hosts, [host]: unknown('it does not answer') };
@@ -137,7 +137,7 @@ function withoutRoom(world: World, desired: ClusterJson, host: string): World {
   return updateMachine(exited(world, host, 'starrocks-fe'), host, machine => ({ ...machine, disks: full }));
 }
 
-/** Heartbeat times so far apart that a node with the first one counts as missed. `afterHeartbeats` replaces them. */
+/** Heartbeat times so far apart that a node with the first one counts as missed. `worldAfterHeartbeats` replaces them. */
 const [LAST_BEAT, OTHERS_BEAT] = ['2026-01-01 00:00:00', '2026-01-01 00:01:00'];
 
 /** Whether the leader misses heartbeats of a node that is alive. This ends without help. */

@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { afterHeartbeats } from '../world/cluster-model.ts';
+import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { majority, maxBackendsDown } from '../world/gates.ts';
 import { isTimedOutAnswer, missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
 import { afterOperation, type Operation, serviceStoppedBy } from '../world/operation.ts';
@@ -19,8 +19,8 @@ import {
 import type { GroundTruth } from './fault.ts';
 import {
   blacklistViolations,
-  earlyRenameViolations,
-  incompleteCopyViolations,
+  earlyFolderRenameViolations,
+  incompleteDataCopyViolations,
   isBlacklisted,
   liveChangeViolations,
   nodesBlacklistedBy,
@@ -213,14 +213,14 @@ function wrongOperation(desired: ClusterJson, truth: GroundTruth, operation: Ope
     case 'restart':
       return [
         ...(operation.service === 'starrocks-fe' ? wrongStart(desired, truth, operation.host) : []),
-        ...(operation.kind === 'activate' ? incompleteCopyViolations(desired, truth, operation) : []),
+        ...(operation.kind === 'activate' ? incompleteDataCopyViolations(desired, truth, operation) : []),
         ...(operation.kind === 'activate' ? unmountedDiskViolations(desired, truth, operation) : []),
       ];
     case 'copyData':
     case 'moveData':
       return unmountedDiskViolations(desired, truth, operation);
     case 'leaveData':
-      return earlyRenameViolations(truth, operation);
+      return earlyFolderRenameViolations(truth, operation);
     case 'asideMetadata':
       return metadataLost(truth, operation.host);
     case 'forgetDisks':
@@ -350,7 +350,7 @@ function wrongStatement(
   switch (statement.kind) {
     case 'dropFollower':
     case 'dropObserver': {
-      const now = afterHeartbeats(desired, truth.world);
+      const now = worldAfterHeartbeats(desired, truth.world);
       const rows = now.cluster.known ? now.cluster.value.frontends : frontends;
       const row = rows.find(one => one.host === statement.host);
       const others = rows.filter(one => one !== row && votes(one));

@@ -80,7 +80,7 @@ export function nodeLeftBlacklisted(desired: ClusterJson, world: World): string 
 type OperationOfKind<Kind> = Extract<MachineOperation, { readonly kind: Kind }>;
 
 /** Reports a container that would start on a new data folder without a complete copy of its data there. */
-export function incompleteCopyViolations(
+export function incompleteDataCopyViolations(
   desired: ClusterJson,
   { world }: GroundTruth,
   { host, service }: OperationOfKind<'activate'>,
@@ -124,7 +124,7 @@ function mountedBy({ hosts }: ClusterJson, { host, service }: OperationOfKind<'a
  * Reports an old data folder that is renamed before the node works with the copy. That folder is the only fallback if
  * the copy is bad.
  */
-export function earlyRenameViolations(
+export function earlyFolderRenameViolations(
   { world }: GroundTruth,
   { host, service, copies }: OperationOfKind<'leaveData'>,
 ): string[] {

@@ -1,9 +1,9 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
-import type { Intent } from '../../base/verbs.ts';
+import type { PlannerIntent } from '../../base/verbs.ts';
 import { decideNext } from '../plan/next.ts';
 import type { Plan } from '../plan/plan.ts';
-import { afterHeartbeats, afterWait } from '../world/cluster-model.ts';
+import { worldAfterHeartbeats, worldAfterWait } from '../world/cluster-model.ts';
 import {
   buildView,
   type ClusterNode,
@@ -29,13 +29,13 @@ import { nodeLeftBlacklisted } from './operation-invariants.ts';
 import { stateKey } from './state-key.ts';
 
 /** Only these intents promise to keep the cluster up. `stop`, for example, takes nodes down on purpose. */
-const PROVED_INTENTS: ReadonlySet<Intent> = new Set(['converge', 'restart', 'register', 'drop', 'reboot']);
+const PROVED_INTENTS: ReadonlySet<PlannerIntent> = new Set(['converge', 'restart', 'register', 'drop', 'reboot']);
 
 /** With more nodes, trying each fault at each point would take too long for a deploy. */
 const MOST_NODES = 24;
 const MOST_STATES = 3000;
 
-export interface Proof {
+export interface PlanSafetyProof {
   /** How much was checked, for the log; null if the intent promises nothing. */
   readonly extent: string | null;
   readonly problem: Problem | null;
@@ -47,7 +47,7 @@ export function provePlan(
   world: World,
   request: RunRequest,
   { waves }: Pick<Plan, 'waves'>,
-): Proof {
+): PlanSafetyProof {
   if (!PROVED_INTENTS.has(request.intent)) return { extent: null, problem: null };
   const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
   if (nodes > MOST_NODES) {
@@ -81,7 +81,7 @@ const unsafePlan = (story: readonly string[]): Problem => ({
   detail: story.map((line, at) => `${at + 1}. ${line}`),
 });
 
-export interface Exploration {
+export interface StateSearchResult {
   readonly states: number;
   /** Whether every reachable state was checked; false if the limit stopped the search. */
   readonly exhaustive: boolean;
@@ -89,7 +89,7 @@ export interface Exploration {
   readonly story: readonly string[] | null;
 }
 
-export interface ExplorationBounds {
+export interface StateSearchLimits {
   /** The most faults to inject into one sequence of events. */
   readonly faults: number;
   /** The most states to check. */
@@ -122,8 +122,8 @@ export function exploreStates(
   desired: ClusterJson,
   world: World,
   request: RunRequest,
-  bounds: ExplorationBounds,
-): Exploration {
+  bounds: StateSearchLimits,
+): StateSearchResult {
   const start: State = {
     world,
     away: {},
@@ -136,7 +136,7 @@ export function exploreStates(
   const seen = new Set([first.key]);
   const queue: KeyedState[] = [first];
   const path = new Map<string, string>();
-  const failed = (state: State, decision: PlannerDecision, wrong: string): Exploration => ({
+  const failed = (state: State, decision: PlannerDecision, wrong: string): StateSearchResult => ({
     states: queue.length,
     exhaustive: false,
     story: counterexample(state, decision, wrong),
@@ -224,7 +224,7 @@ function violationOfDecision(
 }
 
 const waitChangesNothing = (desired: ClusterJson, { world }: State): boolean =>
-  stateKey(desired, { world, away: {} }) === stateKey(desired, { world: afterWait(desired, world), away: {} });
+  stateKey(desired, { world, away: {} }) === stateKey(desired, { world: worldAfterWait(desired, world), away: {} });
 
 const READMITS: ReadonlySet<RunRequest['intent']> = new Set(['converge', 'restart', 'reboot']);
 
@@ -285,13 +285,15 @@ function mayRestart(
     operations: [{ kind: 'activate', host, service: name, expects, digest }],
   };
   // The leader may miss heartbeats of the node for a while, but clients do not.
-  return invariantViolations(desired, { world: afterHeartbeats(desired, world), away: {} }, [restart]).length === 0;
+  return (
+    invariantViolations(desired, { world: worldAfterHeartbeats(desired, world), away: {} }, [restart]).length === 0
+  );
 }
 
 /** The next states without a fault, and one for each point where the run can be killed. */
 function successors(desired: ClusterJson, state: State, decision: PlannerDecision): State[] {
   if (decision.kind === 'wait') {
-    const world = afterWait(desired, state.world);
+    const world = worldAfterWait(desired, state.world);
     const came = { from: state, by: `some time passes until ${decision.reason}` };
     return [{ ...state, world, came }, ...statesAfterRecovery(desired, state)];
   }
@@ -334,7 +336,7 @@ function statesAfterWave(desired: ClusterJson, state: State, steps: readonly Ste
     said = `${said}${stepTitle(step)}, `;
   }
   const came = { from: state, by: steps.map(step => stepTitle(step)).join(', ') };
-  return [{ ...state, world: afterHeartbeats(desired, world), memory, came }, ...found];
+  return [{ ...state, world: worldAfterHeartbeats(desired, world), memory, came }, ...found];
 }
 
 const killed = (state: State, world: World, by: string): State => ({

@@ -1,7 +1,7 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { simulateRun } from '../plan/plan.ts';
 import { freshMachine, freshWorld } from '../world/build-world.ts';
-import { withReviewedSqlState } from '../world/by-sql/table.ts';
+import { withSqlStateOfBase } from '../world/by-sql/table.ts';
 import { FULL_DEPLOY } from '../world/cluster-view.ts';
 import { nodeServicesOf } from '../world/placement.ts';
 import { known, nodeKey, unknown, type World } from '../world/world.ts';
@@ -17,7 +17,7 @@ function healthyWorldOf(base: ClusterJson): World {
  * Returns the world that a deploy of `head` would find if the machines match `base`. New machines are empty. It has the
  * old name and ports, so that the planner can refuse to change them.
  */
-export function assumedWorld(base: ClusterJson | null, head: ClusterJson): World {
+export function simulateDeployedBase(base: ClusterJson | null, head: ClusterJson): World {
   if (base === null) return withMaintenance(head, freshWorld(head));
   const before = asSeenByHead(head, base, healthyWorldOf(base));
   const fresh = known(freshMachine(Number.POSITIVE_INFINITY));
@@ -48,7 +48,7 @@ function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World
   }
   const raw = { HttpPort: String(base.fe_ports.http_port) };
   const frontends = world.cluster.value.frontends.map(row => ({ ...row, raw }));
-  return withReviewedSqlState({ ...marked, cluster: known({ ...world.cluster.value, frontends }) }, base, head);
+  return withSqlStateOfBase({ ...marked, cluster: known({ ...world.cluster.value, frontends }) }, base, head);
 }
 
 const withMaintenance = (head: ClusterJson, world: World): World => ({

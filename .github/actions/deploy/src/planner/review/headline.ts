@@ -10,7 +10,7 @@ import { isProxy, isTool } from '../world/placement.ts';
 import { groupDrift } from '../world/setting-drift.ts';
 import { describeOutages, RESTART_ACTIONS, type Step, type StepAction, stoppedNodes } from '../world/step.ts';
 import type { ObservedMachine, World } from '../world/world.ts';
-import { type HostRow, hostRows } from './host-rows.ts';
+import { type HostTableRow, hostTableRows } from './host-rows.ts';
 
 const SHOWN = 3;
 
@@ -22,7 +22,7 @@ const SHOWN = 3;
 export function planHeadline(
   base: ClusterJson | null,
   head: ClusterJson,
-  hosts: readonly HostRow[],
+  hosts: readonly HostTableRow[],
   steps: readonly Step[],
   { settings, trust }: { readonly settings: number; readonly trust: number } = { settings: 0, trust: 0 },
 ): string {
@@ -85,7 +85,7 @@ export function summarizeLivePlan(
   const base = steps.some(({ action }) => action === 'found')
     ? null
     : { ...desired, version: from ?? desired.version, hosts };
-  const rows = hostRows(base, desired, steps);
+  const rows = hostTableRows(base, desired, steps);
   const dangers =
     base === null
       ? describeDataFolders(desired.hosts, address => v.machines.get(address))
@@ -130,7 +130,7 @@ function hasLeft({ rows, leavingFrontends, leavingBackends }: ClusterView, addre
   return rows !== null && nodes.length > 0 && nodes.every(({ row }) => row === null);
 }
 
-export function describeLeavingHosts(hosts: readonly HostRow[]): string[] {
+export function describeLeavingHosts(hosts: readonly HostTableRow[]): string[] {
   const gone = hosts.filter(host => host.change === 'gone' && !host.isIdle);
   const drains = gone.some(({ role }) => role.includes('BE')) ? ' BEs are drained first, which may take days.' : '';
   return gone.length === 0
@@ -140,14 +140,14 @@ export function describeLeavingHosts(hosts: readonly HostRow[]): string[] {
       ];
 }
 
-const hostsOf = (rows: readonly HostRow[]): string[] => rows.map(({ address }) => address);
+const hostsOf = (rows: readonly HostTableRow[]): string[] => rows.map(({ address }) => address);
 
 function releaseText(base: ClusterJson, head: ClusterJson, steps: readonly Step[]): string[] {
   const verb = (['upgrade', 'downgrade'] as const).find(one => steps.some(step => step.action === one));
   return verb === undefined ? [] : [`${verb}s StarRocks from ${base.version} to ${head.version}`];
 }
 
-const addedTexts = (added: readonly HostRow[]): string[] =>
+const addedTexts = (added: readonly HostTableRow[]): string[] =>
   [...new Set(added.map(({ role }) => role))].map(role => {
     const alike = hostsOf(added.filter(host => host.role === role));
     return `adds ${listed(alike)} as ${role.replaceAll(', ', ' and ')}`;

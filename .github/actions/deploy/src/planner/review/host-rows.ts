@@ -4,7 +4,7 @@ import { type Step, stepTitle } from '../world/step.ts';
 
 type HostChange = 'new' | 'changed' | 'unchanged' | 'gone' | 'maintenance';
 
-export interface HostRow {
+export interface HostTableRow {
   readonly address: string;
   readonly change: HostChange;
   /** `FE follower, BE, BE`. */
@@ -17,7 +17,7 @@ export interface HostRow {
   readonly what: readonly string[];
 }
 
-export function hostRows(base: ClusterJson | null, head: ClusterJson, steps: readonly Step[]): HostRow[] {
+export function hostTableRows(base: ClusterJson | null, head: ClusterJson, steps: readonly Step[]): HostTableRow[] {
   const before = new Map(base?.hosts.map(host => [host.address, host]));
   const rows = head.hosts.map(host => {
     const what = whatHappens(steps, host.address);
@@ -29,7 +29,7 @@ export function hostRows(base: ClusterJson | null, head: ClusterJson, steps: rea
   return [...rows, ...gone.map(host => rowOf(host, 'gone', whatHappens(steps, host.address)))];
 }
 
-function rowOf(host: CompiledHost, change: HostChange, what: readonly string[]): HostRow {
+function rowOf(host: CompiledHost, change: HostChange, what: readonly string[]): HostTableRow {
   return { address: host.address, change, role: roleText(host), isIdle: hasNoNodes(host), ports: portText(host), what };
 }
 

@@ -7,16 +7,16 @@ import { type WaveImpact, waveImpacts } from '../plan/impact.ts';
 import { makePlan } from '../plan/plan.ts';
 import { planTimeline, type TimelineBar } from '../plan/timeline.ts';
 import { FULL_DEPLOY } from '../world/cluster-view.ts';
-import { describeDefinitionChanges } from '../world/describe-changes.ts';
+import { describeContainerDefinitionChanges } from '../world/describe-changes.ts';
 import { findLiveChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
 import { placementsOf } from '../world/placement.ts';
-import { type ExpectedRowChanges, expectedRowChanges } from '../world/rows.ts';
+import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/rows.ts';
 import type { Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
-import { assumedWorld } from './assumed-world.ts';
+import { simulateDeployedBase } from './assumed-world.ts';
 import { confChangesByFile, type FileChange, fileChanges } from './file-changes.ts';
 import { describeLeavingHosts, planHeadline, rolloutDangers } from './headline.ts';
-import { type HostRow, hostRows } from './host-rows.ts';
+import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { type DeploySettingChange, deploySettingChanges } from './setting-changes.ts';
 
 /** generated/ before and after a change. */
@@ -41,9 +41,9 @@ export interface Review {
   readonly headline: string;
   /** The change touches no machine, no setting of the deploy and no trusted host key. */
   readonly nothing: boolean;
-  readonly hosts: readonly HostRow[];
+  readonly hosts: readonly HostTableRow[];
   readonly waves: readonly ReviewedWave[];
-  readonly rows: ExpectedRowChanges;
+  readonly rows: ExpectedMemberChanges;
   /** The expected time of each step. */
   readonly timeline: readonly TimelineBar[];
   /** One sentence each. */
@@ -63,7 +63,7 @@ export interface Review {
  */
 export function reviewChange(sides: BaseAndHead, trust: readonly string[] = []): Review {
   const { base, head, baseFiles, headFiles } = sides;
-  const world = withSettings(assumedWorld(base, head), sides);
+  const world = withSettings(simulateDeployedBase(base, head), sides);
   const plan = makePlan(head, world, FULL_DEPLOY);
   // In a healthy cluster, a postponed change stays postponed, so it counts as a problem. The exceptions: a person may
   // allow an outage, and another FE may become the leader.
@@ -73,7 +73,7 @@ export function reviewChange(sides: BaseAndHead, trust: readonly string[] = []):
   const impact = waveImpacts(head, plan);
   const waves = plan.waves.map(({ title, steps }, at) => ({ title, steps, impact: impact[at] ?? null }));
   const steps = waves.flatMap(wave => wave.steps);
-  const hosts = hostRows(base, head, steps);
+  const hosts = hostTableRows(base, head, steps);
   const changes = fileChanges(baseFiles, headFiles);
   const settings = deploySettingChanges(base, head);
   const left = problems.length + waiting.length;
@@ -93,7 +93,7 @@ export function reviewChange(sides: BaseAndHead, trust: readonly string[] = []):
     nothing: idle && settings.length === 0 && trust.length === 0,
     hosts,
     waves,
-    rows: expectedRowChanges(world, plan.end),
+    rows: expectedMemberChanges(world, plan.end),
     timeline: planTimeline(plan.waves),
     dangers: [
       ...trust,
@@ -121,7 +121,7 @@ function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHead)
   return {
     ...world,
     changed_settings: confChangesByFile(baseFiles, headFiles),
-    changed_definitions: describeDefinitionChanges(head.hosts, texts),
+    changed_definitions: describeContainerDefinitionChanges(head.hosts, texts),
     live_changes: findLiveChanges(head, texts, world),
     memory_changes: findMemoryChanges(
       head,
@@ -134,7 +134,7 @@ function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHead)
 const refused = ([first, ...others]: readonly Problem[]): string =>
   `would be refused: ${first?.message.replace(/\.$/, '')}${others.length === 0 ? '' : `, and ${others.length} more`}`;
 
-function dangers(waves: readonly ReviewedWave[], hosts: readonly HostRow[]): string[] {
+function dangers(waves: readonly ReviewedWave[], hosts: readonly HostTableRow[]): string[] {
   const steps = waves.flatMap(wave => wave.steps);
   const away = new Set(hosts.filter(host => host.change === 'gone').map(host => host.address));
   const drained = steps.filter(step => step.action === 'drain' && step.host !== null && !away.has(step.host));

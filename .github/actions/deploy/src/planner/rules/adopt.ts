@@ -1,7 +1,7 @@
 import type { Problem } from '../../base/error.ts';
 import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
-import { declaredAndShownPorts, isComputeService } from '../world/placement.ts';
+import { declaredAndReportedPorts, isComputeService } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import type { HandMadeContainer } from '../world/world.ts';
 import { nodeStep, refuseIfAny, waveOrNull } from './rule.ts';
@@ -71,7 +71,7 @@ function otherData(wanted: readonly string[], found: readonly (string | null)[])
 /** The row shows which ports the running BE really uses. */
 function portsOf({ service, row }: ClusterNode): string[] {
   if (row === null || service.kind === 'fe' || !('be_port' in row)) return [];
-  return declaredAndShownPorts(service, row)
+  return declaredAndReportedPorts(service, row)
     .filter(([, wanted, is]) => is !== wanted)
     .map(([name, wanted, is]) => `${name} is ${is} instead of ${wanted}`);
 }

@@ -97,7 +97,7 @@ function readmitStep(node: BeNode, frontends: readonly string[], unread: readonl
 const readmitWave = (steps: readonly Step[]): PlannerDecision | null => waveOrNull('take BEs off the blacklist', steps);
 
 /** Returns the wave that readmits the BEs that these steps blacklist; null if they blacklist none. */
-export function readmitWaveAfter(steps: readonly Step[], nodes: readonly BeNode[]): PlannerDecision | null {
+export function unblacklistWaveFor(steps: readonly Step[], nodes: readonly BeNode[]): PlannerDecision | null {
   const noted = new Map(
     steps
       .flatMap(({ operations }) => operations)
@@ -114,10 +114,11 @@ export function readmitWaveAfter(steps: readonly Step[], nodes: readonly BeNode[
 }
 
 /** Takes BEs that work again off the blacklists, if this run or a killed one put them there. */
-export const readmitBackends = (v: ClusterView): PlannerDecision | null => readmit(v, node => isNodeUp(node, v.memory));
+export const unblacklistHealthyBackends = (v: ClusterView): PlannerDecision | null =>
+  readmit(v, node => isNodeUp(node, v.memory));
 
 /** After a failure, takes BEs off the blacklists at once: a BE that Docker starts later must not stay on them. */
-export const readmitAfterFailure = (v: ClusterView): PlannerDecision | null => readmit(v, () => true);
+export const unblacklistAfterFailure = (v: ClusterView): PlannerDecision | null => readmit(v, () => true);
 
 function readmit(v: ClusterView, isDue: (node: BeNode) => boolean): PlannerDecision | null {
   if (v.rows === null) return null;

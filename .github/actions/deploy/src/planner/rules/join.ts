@@ -44,7 +44,7 @@ export function moveMetadataAsideStep(node: FeNode, reason: string, gates: reado
  * Moves the metadata of an interrupted join aside, so that the FE joins again. With that metadata, a real FE crashes at
  * every start.
  */
-export function setUnusableMetadataAside(v: ClusterView): PlannerDecision | null {
+export function moveAsideUnusableMetadata(v: ClusterView): PlannerDecision | null {
   const [first] = v.frontends.filter(
     node =>
       isSelectedAndReachable(node) &&
@@ -66,7 +66,7 @@ export function setUnusableMetadataAside(v: ClusterView): PlannerDecision | null
  * Moves aside the metadata of an FE that somebody dropped by hand. With the metadata of its old name, the FE never
  * becomes ready (seen on a real FE).
  */
-export function setMetadataOfDroppedAside(v: ClusterView): PlannerDecision | null {
+export function moveAsideDroppedFeMetadata(v: ClusterView): PlannerDecision | null {
   const [first] = v.frontends.filter(node => {
     const fe = node.machine?.fe;
     if (!isSelectedAndReachable(node) || fe?.meta !== 'whole' || fe.state.joining) return false;

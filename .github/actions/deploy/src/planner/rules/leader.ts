@@ -21,7 +21,7 @@ import {
   refuseIfAny,
   waveOrNull,
 } from './rule.ts';
-import { canBeStarted, startReason, startWithOldDefinition } from './start-nodes.ts';
+import { canBeStarted, startReason, startWithOldContainerDefinition } from './start-nodes.ts';
 import { isBalancingSuspended, versionDiffers } from './upgrade.ts';
 
 const founderOf = (v: ClusterView): FeNode | undefined =>
@@ -31,7 +31,7 @@ const founderOf = (v: ClusterView): FeNode | undefined =>
  * Moves aside the partial metadata of an interrupted founding. No other FE has metadata yet, so it is safe to found the
  * cluster again.
  */
-export function setPartialMetadataOfFounderAside(v: ClusterView): PlannerDecision | null {
+export function moveAsidePartialFounderMetadata(v: ClusterView): PlannerDecision | null {
   const founder = founderOf(v);
   if (v.rows !== null || founder === undefined || !isSelectedAndReachable(founder)) return null;
   const fe = founder.machine?.fe;
@@ -44,7 +44,7 @@ export function setPartialMetadataOfFounderAside(v: ClusterView): PlannerDecisio
   ]);
 }
 
-export function foundCluster(v: ClusterView): PlannerDecision | null {
+export function bootstrapNewCluster(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const gate: SafetyGate = {
     kind: 'nothing-founded',
@@ -131,7 +131,7 @@ export function coldStart(v: ClusterView): PlannerDecision | null {
       if (!versionDiffers(v, node))
         return [nodeStep(node, 'start', startReason(node), moveAndActivateOperations(node), gates)];
       // Start with the old release: a cold start and a new release together would leave no way back.
-      return startWithOldDefinition(v, node, gates);
+      return startWithOldContainerDefinition(v, node, gates);
     }),
   );
 }

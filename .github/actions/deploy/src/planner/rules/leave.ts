@@ -13,12 +13,12 @@ import {
   isFrontend,
   isNodeDown,
   isSelectedAndReachable,
-  needsNewDefinition,
+  needsNewContainerDefinition,
   roleDiffers,
   unhealthyBackends,
 } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
-import { type SafetyGate, voterRows, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
+import { type SafetyGate, votingFrontendRows, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
 import { leaderTransferOperations, withGracefulExit } from '../world/graceful-exit.ts';
 import { nodeStatement, type Operation } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
@@ -103,7 +103,7 @@ function dropSecondOfTwo(
   node: FeNode,
   then: Pick<Step, 'action' | 'reason' | 'operations'>,
 ): PlannerDecision | null {
-  const voters = voterRows(v);
+  const voters = votingFrontendRows(v);
   if (voters.length !== 2 || voters.every(row => row !== node.row)) return null;
   const both: SafetyGate = { kind: 'both-vote' };
   const transfer = leaderTransferOperations(v, node);
@@ -125,7 +125,7 @@ function postponeIfWrongLeader(v: ClusterView): PlannerDecision | null {
   if (stays === undefined || more.length > 0 || leader === undefined || leader === stays) return null;
   if (leaderTransferOperations(v, leader).length > 0) return null;
   const { address } = stays.host;
-  const pause = voterRows(v).length > 2 ? '' : ' The cluster does not answer meanwhile.';
+  const pause = votingFrontendRows(v).length > 2 ? '' : ' The cluster does not answer meanwhile.';
   return postpone([
     nodeProblem(
       leader,
@@ -224,7 +224,7 @@ export function cancelDrains(v: ClusterView): PlannerDecision | null {
     node =>
       isSelectedAndReachable(node) &&
       node.row?.system_decommissioned === true &&
-      !(holdsNoTablets(node) && needsNewDefinition(node)),
+      !(holdsNoTablets(node) && needsNewContainerDefinition(node)),
   );
   return waveOrNull(
     'cancel drains',

@@ -1,4 +1,4 @@
-import { BE_AWAITED_SECONDS } from '#compiler/contract/cluster-json.ts';
+import { DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '#compiler/contract/cluster-json.ts';
 import { capitalize, plural } from '#compiler/diagnostics/wording.ts';
 import type { Problem } from '../../base/error.ts';
 import {
@@ -149,7 +149,8 @@ export const lostStorageProblems = (v: ClusterView, nodes: readonly BeNode[]): P
  */
 function lostStorageAdvice({ desired, backends }: ClusterView): string {
   const others = backends.filter(node => !isComputeNode(node)).length - 1;
-  const { default_replication_num: replicas, be_awaited_seconds: seconds = BE_AWAITED_SECONDS } = desired;
+  const { default_replication_num: replicas, be_awaited_seconds: seconds = DEFAULT_BE_DOWN_TOLERANCE_SECONDS } =
+    desired;
   return others < replicas
     ? `waiting does not help, with only ${plural(others, 'other BE')} for ${plural(replicas, 'replica')}. Write \`disks_lost: true\``
     : `deploy again when other BEs have all its tablets. StarRocks begins to copy them ${plural(Math.ceil(seconds / 60), 'minute')} after the BE stopped, and those of colocated tables hours later. To go on sooner, write \`disks_lost: true\``;

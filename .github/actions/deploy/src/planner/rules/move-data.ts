@@ -6,18 +6,18 @@ import {
   type ClusterView,
   isNodeUp,
   isSelectedAndReachable,
-  needsNewDefinition,
+  needsNewContainerDefinition,
   type RunRequest,
   selectsService,
   unhealthyTabletBaseline,
 } from '../world/cluster-view.ts';
-import { type DataMove, dataCopyAt, mountedCopies, needsBulkCopy, pendingDataMoves } from '../world/data-moves.ts';
+import { type DataMove, dataCopyAt, mountedDataCopies, needsBulkCopy, pendingDataMoves } from '../world/data-moves.ts';
 import { backendDataBytes } from '../world/gates.ts';
 import type { Operation } from '../world/operation.ts';
 import { nodeServicesOf, undeclaredStorageFolders } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import type { DataCopy, ObservedMachine } from '../world/world.ts';
-import { nodesHeldByOutage } from './outage.ts';
+import { nodesNeedingOutagePermission } from './outage.ts';
 import { describeDataMoves, nodeProblem, nodeStep, planProblem, postpone, waveOrNull } from './rule.ts';
 import { versionChange } from './upgrade.ts';
 
@@ -32,8 +32,8 @@ import { versionChange } from './upgrade.ts';
 export function copyBackendData(v: ClusterView): PlannerDecision | null {
   const moving = v.backends.filter(
     node =>
-      needsNewDefinition(node) &&
-      !nodesHeldByOutage(v).has(node) &&
+      needsNewContainerDefinition(node) &&
+      !nodesNeedingOutagePermission(v).has(node) &&
       pendingDataMoves(node.service, node.machine).length > 0,
   );
   if (versionChange(v) !== null || moving.some(node => !needsBulkCopy(node))) return null;
@@ -92,7 +92,7 @@ function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataC
 /** Gives old data folders another name, once their nodes work with the copies. */
 export function renameOldDataFolders(v: ClusterView): PlannerDecision | null {
   const arrived = [...v.frontends, ...v.backends].flatMap(node => {
-    const copies = mountedCopies(node.service, node.machine);
+    const copies = mountedDataCopies(node.service, node.machine);
     return isSelectedAndReachable(node) && copies.length > 0 ? [{ node, copies }] : [];
   });
   const done = arrived.filter(({ node, copies }) => hasAllTablets(v, node, copies));

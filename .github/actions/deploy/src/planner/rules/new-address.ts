@@ -2,15 +2,15 @@ import type { Problem } from '../../base/error.ts';
 import { type ClusterView, isFrontend, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { majority } from '../world/gates.ts';
 import {
-  backendsLeftAtAddress,
+  backendsStayingAtOldAddress,
   formerAddress,
   hasRecentHeartbeat,
   hasTabletsToKeep,
   movedBackends,
   movedNodes,
-  possibleFormerRows,
+  possibleFormerRegistrations,
 } from '../world/moved-machines.ts';
-import { renameHostSql, rowEndpoint } from '../world/rows.ts';
+import { memberEndpoint, renameHostSql } from '../world/rows.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { nodeProblem, nodeStep, waveOrNull } from './rule.ts';
 
@@ -62,7 +62,7 @@ const withOtherPorts = (v: ClusterView): Problem[] =>
     const from =
       node.row === null && isSelectedAndReachable(node) && hasTabletsToKeep(v, node) ? formerAddress(node) : null;
     const isKnown = movedNodes(v).some(one => one.node === node);
-    const ports = from === null || isKnown ? [] : backendsLeftAtAddress(v, from).map(row => row.heartbeat_port);
+    const ports = from === null || isKnown ? [] : backendsStayingAtOldAddress(v, from).map(row => row.heartbeat_port);
     if (ports.length === 0) return [];
     return nodeProblem(
       node,
@@ -80,7 +80,7 @@ const partlyMovedMachines = (v: ClusterView): Problem[] =>
   movedNodes(v).flatMap(({ node, row }) => {
     const others =
       !isFrontend(node) && isSelectedAndReachable(node) && hasTabletsToKeep(v, node)
-        ? backendsLeftAtAddress(v, row.host)
+        ? backendsStayingAtOldAddress(v, row.host)
         : [];
     if (others.length === 0) return [];
     const ports = others.map(one => one.heartbeat_port).join(' and ');
@@ -94,12 +94,12 @@ const partlyMovedMachines = (v: ClusterView): Problem[] =>
 
 const unknownFormerAddress = (v: ClusterView): Problem[] =>
   v.backends.filter(isSelectedAndReachable).flatMap(node => {
-    const [row] = possibleFormerRows(v, node);
+    const [row] = possibleFormerRegistrations(v, node);
     if (row === undefined) return [];
     return nodeProblem(
       node,
       'E_ADDRESS_MOVED',
-      `${node.service.name} on ${node.host.address} has tablets and is not registered. It may be the BE ${rowEndpoint(row)}, which is dead.`,
+      `${node.service.name} on ${node.host.address} has tablets and is not registered. It may be the BE ${memberEndpoint(row)}, which is dead.`,
       `If it is, run \`${renameHostSql('BACKEND', row.host, 'NAME')}\`, with a host name that all machines know for ${node.host.address}, and deploy again: it keeps its tablets. If not, move its data folder to a safe place.`,
     );
   });

@@ -10,7 +10,7 @@ import {
   isNodeDown,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
-import { majority, maxBackendsDown, voterRows } from '../world/gates.ts';
+import { majority, maxBackendsDown, votingFrontendRows } from '../world/gates.ts';
 import { memoize } from '../world/memoize.ts';
 import { nodeProblem, postpone, type Rule } from './rule.ts';
 
@@ -25,7 +25,7 @@ export const outageOfRestart = (v: ClusterView, node: FeNode | BeNode): string |
 
 /** Names the outage while one voting follower is away; null if the others are a majority. */
 export function outageWithoutOneFollower(v: ClusterView): string | null {
-  const voters = voterRows(v).length;
+  const voters = votingFrontendRows(v).length;
   return voters - 1 < majority(voters) ? 'the whole cluster: without this FE no majority of followers remains' : null;
 }
 
@@ -54,7 +54,7 @@ function outageOfMove(
 }
 
 /** Returns the nodes that must not restart because cluster.yaml does not allow the outage, each with that outage. */
-export const nodesHeldByOutage = memoize((v: ClusterView): ReadonlyMap<ClusterNode, string> => {
+export const nodesNeedingOutagePermission = memoize((v: ClusterView): ReadonlyMap<ClusterNode, string> => {
   const held = new Map<ClusterNode, string>();
   if (v.desired.allow_outage || v.rows === null) return held;
   for (const node of [...v.frontends, ...v.backends]) {
@@ -69,7 +69,7 @@ export const postponeForOutage =
   (nodes: readonly ClusterNode[]): Rule =>
   v => {
     const waiting = nodes.flatMap(node => {
-      const outage = nodesHeldByOutage(v).get(node);
+      const outage = nodesNeedingOutagePermission(v).get(node);
       const what = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage}.`;
       const hint = outage === outageOfMove(v, node) ? MOVE_HINT : OUTAGE_HINT;
       return outage === undefined ? [] : [nodeProblem(node, 'E_OUTAGE', what, hint)];

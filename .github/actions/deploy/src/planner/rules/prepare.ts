@@ -10,7 +10,7 @@ import {
 import type { PlannerDecision, Step } from '../world/step.ts';
 import type { ObservedMachine } from '../world/world.ts';
 import { machineStep, pullOperation, stageOperation, waveOrNull } from './rule.ts';
-import { keepsOldDefinition } from './upgrade.ts';
+import { keepsOldContainerDefinition } from './upgrade.ts';
 import { refreshableFiles } from './without-restart.ts';
 
 /** Uploads files and pulls images everywhere before the first node stops, so that a failure takes no service down. */
@@ -40,7 +40,7 @@ export function uploadFilesAndPullImages(v: ClusterView): PlannerDecision | null
 
 /** This run may start the node, or restart it. */
 const startsAnew = (v: ClusterView, node: ClusterNode): boolean =>
-  !keepsOldDefinition(v, node) && !(isUpToDate(node) && isContainerRunning(node));
+  !keepsOldContainerDefinition(v, node) && !(isUpToDate(node) && isContainerRunning(node));
 
 function lacksSomething(v: ClusterView, node: ClusterNode): boolean {
   const { machine, service } = node;

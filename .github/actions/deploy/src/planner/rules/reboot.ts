@@ -16,7 +16,7 @@ import {
   type ReachedMachine,
   selectedMachines,
 } from '../world/cluster-view.ts';
-import { maxBackendsDown, type SafetyGate, voterRows, whyAnyGateFails } from '../world/gates.ts';
+import { maxBackendsDown, type SafetyGate, votingFrontendRows, whyAnyGateFails } from '../world/gates.ts';
 import { withGracefulExit } from '../world/graceful-exit.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { blacklistOperations } from './blacklist.ts';
@@ -169,7 +169,7 @@ export const startRebootedBackends = (v: ClusterView): PlannerDecision | null =>
   startRebooted(v, 'start BEs', allBackends(v));
 
 /** Marks a machine as done only after its nodes are up, so that the run after a killed one still waits for them. */
-export const endReboots = (v: ClusterView): PlannerDecision | null =>
+export const markRebootsDone = (v: ClusterView): PlannerDecision | null =>
   waveOrNull(
     'save which machines have rebooted',
     selectedMachines(v)
@@ -254,7 +254,8 @@ const storing = (backends: readonly BeNode[]): BeNode[] => backends.filter(node 
  * Names the outages that rebooting these nodes' machine causes in any order. Nodes that are down already do not count.
  */
 function outagesOf(v: ClusterView, frontend: FeNode | undefined, backends: readonly BeNode[]): string[] {
-  const votes = voterRows(v).some(row => row === frontend?.row) && frontend !== undefined && !isNodeDown(frontend);
+  const votes =
+    votingFrontendRows(v).some(row => row === frontend?.row) && frontend !== undefined && !isNodeDown(frontend);
   const lost = storing(backends).filter(node => !isNodeDown(node));
   const replicas = v.desired.default_replication_num;
   return [

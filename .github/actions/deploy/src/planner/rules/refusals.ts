@@ -2,8 +2,13 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
 import { HAS_ROOT_RIGHTS, lacksRoot, NOT_IN_OTHER_CLUSTER } from '../conditions/access.ts';
 import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
-import { CLOCK_AGREES } from '../conditions/clock.ts';
-import { type Condition, evaluateCondition, type MachineTask, refusalsOfResults } from '../conditions/condition.ts';
+import { CLOCK_MATCHES_FRONTENDS } from '../conditions/clock.ts';
+import {
+  blockingConditionProblems,
+  type Condition,
+  evaluateCondition,
+  type MachineTask,
+} from '../conditions/condition.ts';
 import { DOCKER_WORKS } from '../conditions/docker.ts';
 import {
   buildView,
@@ -23,12 +28,12 @@ import {
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand } from '../world/data-moves.ts';
 import { majority } from '../world/gates.ts';
-import { machineAddressOfRow } from '../world/host-names.ts';
+import { machineAddressOfMember } from '../world/host-names.ts';
 import { memoize } from '../world/memoize.ts';
 import { hasNoNodes, isTool, nodeServicesOf } from '../world/placement.ts';
 import { renameHostSql } from '../world/rows.ts';
 import { asFailure, type PostponedChange } from '../world/step.ts';
-import { answeredByForeignFe, markerOfOtherCluster, undeclaredRows } from '../world/strangers.ts';
+import { answeredByForeignFe, markerOfOtherCluster, undeclaredMembers } from '../world/strangers.ts';
 import type { ObservedMachine, World } from '../world/world.ts';
 import { dataMissingProblem, lostDataProblems, lostStorageProblems } from './lost-disks.ts';
 import { unmovableDataProblems } from './move-data.ts';
@@ -112,7 +117,7 @@ function unmetConditions(
 ): readonly Problem[] {
   const examined = { host, machine, fleet: v };
   const needed = conditions.filter(({ before, on }) => tasksOf(host, machine, on).some(task => task === before));
-  return refusalsOfResults(
+  return blockingConditionProblems(
     host.address,
     needed.flatMap(condition => evaluateCondition(condition, examined) ?? []),
   );
@@ -204,7 +209,7 @@ const blocksWholeDeploy = ({ code }: Problem): boolean => code === 'E_FOREIGN_ST
 
 /** Conditions that a normal observation of one machine can decide. */
 const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
-  one => one.asks === null && one.before !== null && one !== NOT_IN_OTHER_CLUSTER && one !== CLOCK_AGREES,
+  one => one.asks === null && one.before !== null && one !== NOT_IN_OTHER_CLUSTER && one !== CLOCK_MATCHES_FRONTENDS,
 );
 
 /** One problem for all machines with the same mistake. */
@@ -222,13 +227,14 @@ function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Problem[] {
 }
 
 /** Reports only the first clock problem: its sentence names both clocks, and either may be wrong. */
-const clocks: Refusal = (v, chosen) => chosen.flatMap(one => unmetConditions(v, one, [CLOCK_AGREES])).slice(0, 1);
+const clocks: Refusal = (v, chosen) =>
+  chosen.flatMap(one => unmetConditions(v, one, [CLOCK_MATCHES_FRONTENDS])).slice(0, 1);
 
 /** Refuses to deploy while the cluster has members that neither cluster.yaml nor its history in git names. */
 const unknownMembers: Refusal = v =>
   // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
-  (answeredByForeignFe(v) ? [] : undeclaredRows(v)).map(one =>
-    planProblem(one.code, machineAddressOfRow(one), one.message, one.hint),
+  (answeredByForeignFe(v) ? [] : undeclaredMembers(v)).map(one =>
+    planProblem(one.code, machineAddressOfMember(one), one.message, one.hint),
   );
 
 /** Refuses a change of the FE ports: all FEs share them, and the leader asks every FE at the leader's http_port. */

@@ -12,9 +12,9 @@ import {
   selectsHost,
   selectsService,
 } from '../world/cluster-view.ts';
-import { type SafetyGate, voterRows, votesNeededForDrop, whyGateFails } from '../world/gates.ts';
-import { machineAddressOfRow, renamedRows } from '../world/host-names.ts';
-import { rowEndpoint } from '../world/rows.ts';
+import { type SafetyGate, votesNeededForDrop, votingFrontendRows, whyGateFails } from '../world/gates.ts';
+import { machineAddressOfMember, renamedMembers } from '../world/host-names.ts';
+import { memberEndpoint } from '../world/rows.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';
@@ -40,11 +40,11 @@ import {
  */
 export function refuseRenamedNodes(v: ClusterView): PlannerDecision | null {
   const { request } = v;
-  const problems = renamedRows(v)
+  const problems = renamedMembers(v)
     .filter(({ row, nodes, isReplaced }) =>
       request.intent === 'drop' ? !isReplaced && selectsHost(request, row.host) : nodes.some(node => node.selected),
     )
-    .map(one => planProblem('E_RENAMED', machineAddressOfRow(one), one.message, one.hint));
+    .map(one => planProblem('E_RENAMED', machineAddressOfMember(one), one.message, one.hint));
   return refuseIfAny(problems);
 }
 
@@ -70,10 +70,10 @@ const asleep = (node: ClusterNode): boolean =>
   isSelectedAndReachable(node) && node.container !== null && !isContainerRunning(node) && isNodeDown(node);
 
 /** Starts all FEs together, because they open their ports only when a majority runs. */
-export const startFrontendsAsTheyAre = (v: ClusterView): PlannerDecision | null =>
+export const startExistingFeContainers = (v: ClusterView): PlannerDecision | null =>
   waveOrNull('start FEs', v.frontends.filter(asleep).map(startContainerStep));
 
-export const startBackendsAsTheyAre = (v: ClusterView): PlannerDecision | null =>
+export const startExistingBeContainers = (v: ClusterView): PlannerDecision | null =>
   waveOrNull('start BEs', v.backends.filter(asleep).map(startContainerStep));
 
 /** Stops the chosen nodes: BEs first, then observers and followers, and the leader last. */
@@ -131,7 +131,7 @@ function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDeci
 }
 
 /** Drops members that cluster.yaml does not name, FEs one at a time. Drops none if any of them is unsafe to drop. */
-export function dropUndeclaredRows(v: ClusterView): PlannerDecision | null {
+export function dropUndeclaredMembers(v: ClusterView): PlannerDecision | null {
   const { rows } = v;
   if (rows === null) return null;
   const declared = declaredRows(v);
@@ -189,7 +189,7 @@ const undeclaredAt = (v: ClusterView, address: string): boolean => {
 };
 
 function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
-  const at = rowEndpoint(row);
+  const at = memberEndpoint(row);
   if (row.host === v.rows?.leader) {
     return [
       planProblem(
@@ -211,7 +211,7 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
     ];
   }
   if (row.role === 'OBSERVER') return [];
-  const others = voterRows(v).filter(one => one !== row);
+  const others = votingFrontendRows(v).filter(one => one !== row);
   const up = others.filter(one => one.alive && one.join).length;
   const needed = votesNeededForDrop(v);
   if (up >= needed) return [];
@@ -227,7 +227,7 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
 
 function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
   if (row.computes === true) return [];
-  const at = rowEndpoint(row);
+  const at = memberEndpoint(row);
   // StarRocks itself refuses only if a tablet has a single replica. Other tablets would keep too few replicas.
   if (row.tablet_num > 0) {
     return [

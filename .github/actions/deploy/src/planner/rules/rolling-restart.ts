@@ -10,7 +10,7 @@ import {
   isNodeDown,
   isNodeUp,
   isSelectedAndReachable,
-  needsNewDefinition,
+  needsNewContainerDefinition,
   roleDiffers,
 } from '../world/cluster-view.ts';
 import { needsBulkCopy } from '../world/data-moves.ts';
@@ -19,7 +19,7 @@ import { withGracefulExit } from '../world/graceful-exit.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { withBlacklistingFirst } from './blacklist.ts';
 import { awaitDrains, awaitEmptyBackends, drainBackends, removeBackends } from './leave.ts';
-import { nodesHeldByOutage, outageOfRestart, postponeForOutage } from './outage.ts';
+import { nodesNeedingOutagePermission, outageOfRestart, postponeForOutage } from './outage.ts';
 import {
   firstDecision,
   type RestartStrategy,
@@ -31,13 +31,13 @@ import {
   waveOrNull,
 } from './rule.ts';
 import {
-  isReleaseChangeHeld,
+  isReleaseChangePostponed,
   needsCanaryBackend,
-  postponeHeldReleaseChange,
+  postponeReleaseChangeForOutage,
   restartWithNewRelease,
   versionChange,
 } from './upgrade.ts';
-import { waitsForDrainedMemory } from './without-restart.ts';
+import { needsMemoryOfDrainingBackend } from './without-restart.ts';
 
 /**
  * Restarts FEs before one leaves if they still need its vote: while another voter is down, or if so few followers
@@ -50,14 +50,14 @@ export function restartFrontendsBeforeShrinking(v: ClusterView): PlannerDecision
   const staying = v.frontends.filter(node => node.service.role === 'follower').length;
   const fewer = v.leavingFrontends.some(node => node.row !== null) || v.frontends.some(roleDiffers);
   if (!fewer || !(away || staying - 1 < majority(staying))) return null;
-  const due = v.frontends.filter(node => needsNewDefinition(node) && !roleDiffers(node));
+  const due = v.frontends.filter(node => needsNewContainerDefinition(node) && !roleDiffers(node));
   const decision = rollFrontends(v, due, restartWithNewRelease(v));
   return decision?.kind === 'blocked' ? null : decision;
 }
 
 /** A leaving BE that is down can block all restarts, so it may have to drain before them, not after them. */
 export function drainBackendsBlockingRestarts(v: ClusterView): PlannerDecision | null {
-  if (isReleaseChangeHeld(v)) return null;
+  if (isReleaseChangePostponed(v)) return null;
   if (v.leavingBackends.every(node => isNodeUp(node, v.memory))) return null;
   const roll = restartNextBackends(v, dueBackends(v), restartWithNewRelease(v));
   // Draining does not help against an outage, which has other reasons.
@@ -73,19 +73,19 @@ export function drainBackendsBlockingRestarts(v: ClusterView): PlannerDecision |
 const dueBackends = (v: ClusterView): BeNode[] =>
   v.backends.filter(
     node =>
-      needsNewDefinition(node) &&
-      !waitsForDrainedMemory(v, node) &&
-      (!needsBulkCopy(node) || nodesHeldByOutage(v).has(node)),
+      needsNewContainerDefinition(node) &&
+      !needsMemoryOfDrainingBackend(v, node) &&
+      (!needsBulkCopy(node) || nodesNeedingOutagePermission(v).has(node)),
   );
 
 /** Restarts BEs before FEs. A downgrade restarts FEs first. */
 export function rollingRestart(v: ClusterView): PlannerDecision | null {
-  if (isReleaseChangeHeld(v)) return postponeHeldReleaseChange(v);
+  if (isReleaseChangePostponed(v)) return postponeReleaseChangeForOutage(v);
   const roll = restartWithNewRelease(v);
   const backends = () => restartNextBackends(v, dueBackends(v), roll);
   // An FE exits if it starts in another role than that of its metadata.
   const due = v.frontends.filter(
-    node => needsNewDefinition(node) && !roleDiffers(node) && !waitsForDrainedMemory(v, node),
+    node => needsNewContainerDefinition(node) && !roleDiffers(node) && !needsMemoryOfDrainingBackend(v, node),
   );
   const frontends = () => rollFrontends(v, due, roll);
   const change = versionChange(v);
@@ -118,7 +118,7 @@ export function restartNextBackends(
   differ: readonly BeNode[],
   roll: RestartStrategy,
 ): PlannerDecision | null {
-  const free = differ.filter(node => !nodesHeldByOutage(v).has(node));
+  const free = differ.filter(node => !nodesNeedingOutagePermission(v).has(node));
   const storing = free.filter(node => !isComputeNode(node));
   const computes = free.filter(isComputeNode);
   return firstDecision(
@@ -211,7 +211,7 @@ function unreachableDrainingBackends(v: ClusterView): BeNode[] {
 
 /** Restarts unhealthy FEs, observers, followers, then the leader, which each wave looks up again: it may move. */
 function rollFrontends(v: ClusterView, differ: readonly FeNode[], roll: RestartStrategy): PlannerDecision | null {
-  const free = differ.filter(node => !nodesHeldByOutage(v).has(node));
+  const free = differ.filter(node => !nodesNeedingOutagePermission(v).has(node));
   const leader = v.rows?.leader;
   const rank = (node: FeNode) => {
     if (node.host.address === leader && !isNodeDown(node)) return 2;

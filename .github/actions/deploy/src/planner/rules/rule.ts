@@ -2,7 +2,7 @@ import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.
 import { reasonsToRestart } from '#compiler/emit/kept-digests.ts';
 import { renderSize } from '#compiler/rules/size.ts';
 import type { Problem } from '../../base/error.ts';
-import { blacklistingsOf, unreadBlacklists } from '../world/blacklists.ts';
+import { blacklistingsOf, frontendsWithUnknownBlacklist } from '../world/blacklists.ts';
 import {
   type BeNode,
   blacklistedBackends,
@@ -88,7 +88,7 @@ export const addBackendOperation = (node: BeNode): Operation =>
 /** How a rolling restart brings a node back. */
 export type RestartStrategy = (node: ClusterNode) => Pick<Step, 'action' | 'reason' | 'operations'>;
 
-export const restartWithNewDefinition =
+export const restartWithNewContainerDefinition =
   (v: ClusterView): RestartStrategy =>
   node => {
     const moves = pendingDataMoves(node.service, node.machine);
@@ -224,7 +224,7 @@ const isKeptOut = (v: ClusterView): boolean =>
 
 /** Whether an FE has yet to show its blacklist, or to remove an entry of its own for a BE that works. */
 const blacklistsSettle = (v: ClusterView): boolean =>
-  unreadBlacklists(v.world).length > 0 ||
+  frontendsWithUnknownBlacklist(v.world).length > 0 ||
   blacklistedBackends(v).some(
     node => isNodeUp(node, v.memory) && blacklistingsOf(v.world, node).some(({ by }) => by === 'starrocks'),
   );

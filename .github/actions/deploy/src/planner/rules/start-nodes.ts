@@ -58,14 +58,18 @@ export const mustKeepOldRelease = (v: ClusterView, node: ClusterNode): boolean =
 function startStep(v: ClusterView, node: ClusterNode): Step[] {
   const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
   // With its new folders, the BE would stay down until all its data is copied.
-  if (needsBulkCopy(node)) return startWithOldDefinition(v, node, gates);
+  if (needsBulkCopy(node)) return startWithOldContainerDefinition(v, node, gates);
   if (!versionDiffers(v, node))
     return [nodeStep(node, 'start', startReason(node), moveAndActivateOperations(node), gates)];
-  if (mustKeepOldRelease(v, node)) return startWithOldDefinition(v, node, gates);
+  if (mustKeepOldRelease(v, node)) return startWithOldContainerDefinition(v, node, gates);
   return node.container === null ? [restartStep(node, restartWithNewRelease(v), gates, null)] : [];
 }
 
-export const startWithOldDefinition = (v: ClusterView, node: ClusterNode, gates: readonly SafetyGate[]): Step[] =>
+export const startWithOldContainerDefinition = (
+  v: ClusterView,
+  node: ClusterNode,
+  gates: readonly SafetyGate[],
+): Step[] =>
   isRunningOrRestarting(node) || v.memory.started[node.key] !== undefined
     ? []
     : [nodeStep(node, 'start', startReason(node), [restartOperation(node)], gates)];

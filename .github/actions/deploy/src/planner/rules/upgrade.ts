@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, seriesOf } from '#compiler/releases/compare.ts';
-import { downgradeWarning, requiredDetour } from '#compiler/releases/upgrade-path.ts';
+import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../../base/error.ts';
 import {
   type ClusterNode,
@@ -22,8 +22,8 @@ import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import { sameSwitches, type UpgradeSwitches, type World } from '../world/world.ts';
-import { nodesHeldByOutage, OUTAGE_HINT } from './outage.ts';
+import { areUpgradeSettingsEqual, type UpgradeSettings, type World } from '../world/world.ts';
+import { nodesNeedingOutagePermission, OUTAGE_HINT } from './outage.ts';
 import {
   machineStep,
   nodeProblem,
@@ -33,7 +33,7 @@ import {
   postpone,
   type RestartStrategy,
   type Rule,
-  restartWithNewDefinition,
+  restartWithNewContainerDefinition,
   waveOrNull,
 } from './rule.ts';
 
@@ -84,23 +84,23 @@ export const versionChange = memoize((v: ClusterView): VersionChange | null => {
  * Whether the whole release change is postponed, because one node's restart would cause a forbidden outage. A cluster
  * must not stay between two releases.
  */
-export const isReleaseChangeHeld = memoize(
+export const isReleaseChangePostponed = memoize(
   (v: ClusterView): boolean =>
-    versionChange(v) !== null && [...nodesHeldByOutage(v).keys()].some(node => versionDiffers(v, node)),
+    versionChange(v) !== null && [...nodesNeedingOutagePermission(v).keys()].some(node => versionDiffers(v, node)),
 );
 
-const changesNow = (v: ClusterView): boolean => versionChange(v) !== null && !isReleaseChangeHeld(v);
+const changesNow = (v: ClusterView): boolean => versionChange(v) !== null && !isReleaseChangePostponed(v);
 
 /**
  * Whether the node keeps its old container, because its restart or the release change would cause a forbidden outage.
  */
-export const keepsOldDefinition = (v: ClusterView, node: ClusterNode): boolean =>
-  isReleaseChangeHeld(v) ? versionDiffers(v, node) : nodesHeldByOutage(v).has(node);
+export const keepsOldContainerDefinition = (v: ClusterView, node: ClusterNode): boolean =>
+  isReleaseChangePostponed(v) ? versionDiffers(v, node) : nodesNeedingOutagePermission(v).has(node);
 
 /** Postpones the release change on every node if it would cause an outage that cluster.yaml does not allow. */
-export const postponeHeldReleaseChange: Rule = v => {
-  if (!isReleaseChangeHeld(v)) return null;
-  const outage = [...nodesHeldByOutage(v)].find(([node]) => versionDiffers(v, node))?.[1];
+export const postponeReleaseChangeForOutage: Rule = v => {
+  if (!isReleaseChangePostponed(v)) return null;
+  const outage = [...nodesNeedingOutagePermission(v)].find(([node]) => versionDiffers(v, node))?.[1];
   return postpone(
     pending<ClusterNode>(v, [...v.frontends, ...v.backends]).map(node =>
       nodeProblem(
@@ -117,7 +117,7 @@ export const postponeHeldReleaseChange: Rule = v => {
 export function mayChangeRelease(v: ClusterView, node: ClusterNode): boolean {
   const change = versionChange(v);
   if (change === null || !versionDiffers(v, node)) return true;
-  if (isReleaseChangeHeld(v)) return false;
+  if (isReleaseChangePostponed(v)) return false;
   const first = change.direction === 'upgrade' ? v.backends : v.frontends;
   return pending<ClusterNode>(v, first).length === 0 || first.some(one => one.key === node.key);
 }
@@ -182,7 +182,7 @@ export function versionProblems(v: ClusterView): Problem[] {
 function pathProblems(v: ClusterView): { readonly from: string; readonly why: string; readonly instead: string }[] {
   const ways = (['fe', 'be'] as const).flatMap(kind =>
     releasesOf(v, kind === 'fe' ? v.frontends : v.backends).flatMap(from => {
-      const way = requiredDetour(kind, from, v.desired.version);
+      const way = directVersionChangeObstacle(kind, from, v.desired.version);
       return way === null ? [] : [{ from, ...way }];
     }),
   );
@@ -236,8 +236,8 @@ export const restartWithNewRelease =
   (v: ClusterView): RestartStrategy =>
   node => {
     const change = versionChange(v);
-    if (change === null || !versionDiffers(v, node)) return restartWithNewDefinition(v)(node);
-    const { operations } = restartWithNewDefinition(v)(node);
+    if (change === null || !versionDiffers(v, node)) return restartWithNewContainerDefinition(v)(node);
+    const { operations } = restartWithNewContainerDefinition(v)(node);
     const from = releaseAt(node) ?? change.from;
     const { host, expects } = observedContainerRef(node);
     // The older release may be unable to read metadata that the newer one has written. This copy is the way back.
@@ -260,7 +260,7 @@ const BALANCING_OFF = {
   tablet_sched_max_balancing_tablets: '0',
   tablet_sched_disable_balance: 'true',
   tablet_sched_disable_colocate_balance: 'true',
-} satisfies Partial<UpgradeSwitches>;
+} satisfies Partial<UpgradeSettings>;
 
 /**
  * Whether an FE must still go back to an older series while a newer FE may lead. An older FE exits at the first journal
@@ -270,7 +270,7 @@ const goesBackASeries = (v: ClusterView): boolean =>
   releasesOf(v, v.frontends).some(release => isNewer(v, release) && seriesOf(release) !== seriesOf(v.desired.version));
 
 /** Returns the tablet balancing settings from before the release change; null if none are saved. */
-const savedSwitches = (v: ClusterView): UpgradeSwitches | null =>
+const savedSwitches = (v: ClusterView): UpgradeSettings | null =>
   v.frontends.map(node => node.machine?.fe.state.switches ?? null).find(one => one !== null) ?? null;
 
 const readsNewer = (node: FeNode): boolean => node.machine?.fe.state.reads_newer === true;
@@ -279,7 +279,7 @@ const readsNewer = (node: FeNode): boolean => node.machine?.fe.state.reads_newer
 export const isBalancingSuspended = (v: ClusterView): boolean => savedSwitches(v) !== null;
 
 /** Saves the tablet balancing settings on all FE machines, so that a later run can restore them after a killed one. */
-export const saveUpgradeSwitches: Rule = v => {
+export const saveBalancingSettings: Rule = v => {
   if (!changesNow(v)) return null;
   const back = goesBackASeries(v);
   const before = savedSwitches(v);
@@ -333,7 +333,7 @@ export const suspendBalancing: Rule = v => {
  * Returns the settings for the time of a release change. In a downgrade, a newer FE may lead until the last FE has gone
  * back, so older FEs must skip unknown journal entries.
  */
-const whileReleasesDiffer = (v: ClusterView, before: UpgradeSwitches): UpgradeSwitches =>
+const whileReleasesDiffer = (v: ClusterView, before: UpgradeSettings): UpgradeSettings =>
   goesBackASeries(v) || v.frontends.some(readsNewer)
     ? { ...before, metadata_ignore_unknown_operation_type: 'true' }
     : before;
@@ -341,10 +341,10 @@ const whileReleasesDiffer = (v: ClusterView, before: UpgradeSwitches): UpgradeSw
 function switchTo(
   v: ClusterView,
   action: 'hold' | 'resume',
-  wanted: UpgradeSwitches,
+  wanted: UpgradeSettings,
   title: string,
 ): PlannerDecision | null {
-  if (Object.values(v.world.switches).every(one => sameSwitches(one, wanted))) return null;
+  if (Object.values(v.world.switches).every(one => areUpgradeSettingsEqual(one, wanted))) return null;
   const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches: wanted } }];
   return waveOrNull(title, [machineStep(null, action, title, operations)]);
 }
@@ -353,9 +353,9 @@ function switchTo(
  * Whether the FE has its earlier balancing settings back. A running FE that does not report them may still have
  * balancing off; a stopped FE has forgotten the override.
  */
-const isAsBefore = (v: ClusterView, node: FeNode, before: UpgradeSwitches): boolean => {
+const isAsBefore = (v: ClusterView, node: FeNode, before: UpgradeSettings): boolean => {
   const now = v.world.switches[node.host.address];
-  return now === undefined ? !isContainerRunning(node) : sameSwitches(now, before);
+  return now === undefined ? !isContainerRunning(node) : areUpgradeSettingsEqual(now, before);
 };
 
 /** Restores balancing before it deletes the saved settings, so that the next run can finish if this one is killed. */
@@ -382,9 +382,9 @@ export const restoreBalancingAfterReleaseChange: Rule = v => (changesNow(v) ? nu
  * Has the leader write a metadata image, from which a newer release starts if it cannot replay the journal. This
  * happens before any node changes its release, so that unwritable metadata stops the deploy while nothing has changed.
  */
-export const createImageBeforeReleaseChange: Rule = v => {
+export const checkpointMetadataBeforeReleaseChange: Rule = v => {
   const changing = pending(v, v.frontends);
-  return changing.length === 0 || isReleaseChangeHeld(v)
+  return changing.length === 0 || isReleaseChangePostponed(v)
     ? null
     : imageOn(v, changing, 'before', 'before the first node changes its release');
 };
@@ -393,7 +393,7 @@ export const createImageBeforeReleaseChange: Rule = v => {
  * Has the leader write a metadata image after a downgrade. The image replaces the journal entries of the newer release,
  * so that older FEs no longer have to skip them.
  */
-export const createImageAfterDowngrade: Rule = v =>
+export const checkpointMetadataAfterDowngrade: Rule = v =>
   versionChange(v) === null && v.frontends.some(readsNewer)
     ? imageOn(v, v.frontends, 'after', 'every FE is back at the older release')
     : null;

@@ -1,5 +1,5 @@
 import { APP_ENV, type CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { DeclaredBySql, SqlDifference } from '../world/by-sql/entry.ts';
+import type { SqlDifference, SqlManagedEntry } from '../world/by-sql/entry.ts';
 import { canSetLive } from '../world/by-sql/settings.ts';
 import { SQL_ENTRIES_BY_ACTION, type SqlAction, type SqlEntryStatement } from '../world/by-sql/table.ts';
 import {
@@ -9,7 +9,7 @@ import {
   isNodeUp,
   isSelectedAndReachable,
   isUpToDate,
-  needsNewDefinition,
+  needsNewContainerDefinition,
   peerFrontendsFor,
   roleDiffers,
   selectedMachines,
@@ -142,7 +142,7 @@ export function peerListDifference(
 }
 
 /** Whether the node's new memory share is still used by a draining BE on the same machine. */
-export const waitsForDrainedMemory = (v: ClusterView, node: ClusterNode): boolean =>
+export const needsMemoryOfDrainingBackend = (v: ClusterView, node: ClusterNode): boolean =>
   v.world.memory_changes?.[node.key] !== undefined &&
   isNodeUp(node, v.memory) &&
   v.leavingBackends.some(
@@ -155,9 +155,9 @@ export function applyMemoryLimits(v: ClusterView): PlannerDecision | null {
     const change = v.world.memory_changes?.[node.key];
     if (
       change === undefined ||
-      !needsNewDefinition(node) ||
+      !needsNewContainerDefinition(node) ||
       !isContainerRunning(node) ||
-      waitsForDrainedMemory(v, node)
+      needsMemoryOfDrainingBackend(v, node)
     )
       return [];
     // `docker update` cannot take a limit away.
@@ -177,7 +177,7 @@ export function applyMemoryLimits(v: ClusterView): PlannerDecision | null {
 export const applyBySql =
   (action: SqlAction): Rule =>
   v => {
-    const entry: DeclaredBySql<SqlEntryStatement> = SQL_ENTRIES_BY_ACTION[action];
+    const entry: SqlManagedEntry<SqlEntryStatement> = SQL_ENTRIES_BY_ACTION[action];
     const chosen = entry.differences(v).filter(({ at }) => at === null || typeof at === 'string' || at.selected);
     return waveOrNull(
       chosen[0]?.wave ?? '',
@@ -194,7 +194,7 @@ function stepFor(action: SqlAction, difference: SqlDifference<SqlEntryStatement>
 }
 
 /** Skips the rule during a release change: every node restarts then, and the overridden settings must not change. */
-export const unlessReleaseChanges =
+export const skipDuringReleaseChange =
   (rule: Rule): Rule =>
   v =>
     versionChange(v) !== null || isBalancingSuspended(v) ? null : rule(v);

@@ -70,7 +70,7 @@ export const flawedBackupDeviation = (name: string, flaw: string): Deviation => 
 });
 
 /** Returns the warning that the bucket with the backups could not be read. @param why a sentence */
-export const unreadBucketDeviation = (
+export const unreadableBucketDeviation = (
   { every }: Pick<BackupSettings, 'every'>,
   why: string,
   hint: string,
@@ -84,4 +84,5 @@ export const unreadBucketDeviation = (
 });
 
 /** Whether the deviation is about backups. The cluster itself is then as declared, but a person has to act. */
-export const isLateBackup = ({ kind }: Deviation): boolean => kind === 'no-new-backup' || kind === 'no-proven-backup';
+export const isBackupDeviation = ({ kind }: Deviation): boolean =>
+  kind === 'no-new-backup' || kind === 'no-proven-backup';

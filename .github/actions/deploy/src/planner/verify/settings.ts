@@ -8,7 +8,7 @@ import type { Deviation } from './deviation.ts';
 const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
 
 /** Names running values for which cluster.yaml has no line. No deploy changes them: somebody may depend on them. */
-export const setByHandDeviations = (v: ClusterView): Deviation[] =>
+export const manualSettingDeviations = (v: ClusterView): Deviation[] =>
   groupDrift(v, ({ declared }) => !declared).map(({ name, running, expected, nodes, where, toKeep }) => ({
     kind: 'set-by-hand',
     severity: 'warning',
@@ -19,7 +19,7 @@ export const setByHandDeviations = (v: ClusterView): Deviation[] =>
   }));
 
 /** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
-export const unreadSettingDeviations = (v: ClusterView): Deviation[] => [
+export const unreadableSettingDeviations = (v: ClusterView): Deviation[] => [
   ...unreadOfNodes(v),
   ...(v.desired.variables !== undefined && v.rows?.variables === undefined ? [UNREAD_VARIABLES] : []),
 ];

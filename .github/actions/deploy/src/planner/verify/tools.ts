@@ -51,13 +51,13 @@ function strayAddresses(desired: ClusterJson, { hosts }: World): Deviation[] {
 type Row = Readonly<Record<string, string>>;
 
 /** Returns one row for each tool that watches the cluster, for people. */
-export const monitoringRows = (desired: ClusterJson, after: World): Row[] =>
+export const monitoringTableRows = (desired: ClusterJson, after: World): Row[] =>
   placementsOf(desired.hosts).tools.flatMap(tool =>
     isProxy(tool.service.name) ? [] : { Monitoring: tool.service.kind, ...stateOf(tool, after) },
   );
 
 /** Returns one row for each proxy through which clients connect. */
-export const proxyRows = (desired: ClusterJson, after: World): Row[] =>
+export const proxyTableRows = (desired: ClusterJson, after: World): Row[] =>
   placementsOf(desired.hosts).tools.flatMap(tool =>
     isProxy(tool.service.name) ? { 'For clients': nameOf(tool, after), ...stateOf(tool, after) } : [],
   );

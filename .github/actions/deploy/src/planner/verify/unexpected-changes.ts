@@ -1,9 +1,9 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { rowStartTime } from '../world/cluster-view.ts';
+import { reportedStartTime } from '../world/cluster-view.ts';
 import { isRestartUnreported } from '../world/liveness.ts';
 import { formerAddress } from '../world/moved-machines.ts';
 import { declaredEndpoint, placementsOf } from '../world/placement.ts';
-import { rowEndpoint } from '../world/rows.ts';
+import { memberEndpoint } from '../world/rows.ts';
 import {
   type BackendRow,
   type ClusterRows,
@@ -30,7 +30,7 @@ interface RowSnapshot {
  * Returns a finding for each node whose row changed although no step named it. An election does not count: roles move,
  * and an FE that loses the leadership exits and restarts (seen on a real FE).
  */
-export function unexpectedRowChanges(
+export function unexpectedMemberChanges(
   declared: readonly CompiledHost[],
   before: World,
   after: ClusterRows,
@@ -101,10 +101,10 @@ function differences(was: RowSnapshot, is: RowSnapshot | undefined): (readonly [
 function nodes(declared: readonly CompiledHost[], rows: ClusterRows, restarting: ReadonlySet<string>): RowSnapshot[] {
   const keys = new Map(placementsOf(declared).all.map(place => [declaredEndpoint(place), place.key]));
   const seen = (row: FrontendRow | BackendRow, traits: readonly Trait[]): RowSnapshot => ({
-    key: keys.get(rowEndpoint(row)) ?? rowEndpoint(row),
-    place: rowEndpoint(row),
+    key: keys.get(memberEndpoint(row)) ?? memberEndpoint(row),
+    place: memberEndpoint(row),
     alive: row.alive,
-    start: rowStartTime(row),
+    start: reportedStartTime(row),
     traits,
   });
   return [

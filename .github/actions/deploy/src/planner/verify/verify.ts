@@ -5,14 +5,19 @@ import { fixText } from '../conditions/condition.ts';
 import { type ClusterView, neverRan, readOnlyView, roleDiffers } from '../world/cluster-view.ts';
 import { isTimedOutAnswer } from '../world/liveness.ts';
 import {
-  declaredAndShownPorts,
+  declaredAndReportedPorts,
   declaredEndpoint,
   isComputeService,
   nodeIdentity,
   nodeServicesOf,
 } from '../world/placement.ts';
-import { leaderRow, nodeKindOfRow, rowEndpoint } from '../world/rows.ts';
-import { answeredByForeignFe, markerOfOtherCluster, type UndeclaredRow, undeclaredRows } from '../world/strangers.ts';
+import { leaderRow, memberEndpoint, nodeKindOfMember } from '../world/rows.ts';
+import {
+  answeredByForeignFe,
+  markerOfOtherCluster,
+  type UndeclaredMember,
+  undeclaredMembers,
+} from '../world/strangers.ts';
 import {
   type BackendRow,
   type BeData,
@@ -26,10 +31,10 @@ import {
 } from '../world/world.ts';
 import { blacklistDeviations, describeDrainProgress, lostDataDeviations } from './backends.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
-import { setByHandDeviations, sqlDeviations, unreadSettingDeviations } from './settings.ts';
+import { manualSettingDeviations, sqlDeviations, unreadableSettingDeviations } from './settings.ts';
 import { roughDuration } from './time-span.ts';
 import { toolDeviations } from './tools.ts';
-import { unexpectedRowChanges } from './unexpected-changes.ts';
+import { unexpectedMemberChanges } from './unexpected-changes.ts';
 
 /**
  * Journal entries that a follower may lag behind. A row shows the position of the last heartbeat, up to 5 s ago, and a
@@ -77,11 +82,11 @@ export function verifyCluster(
       ...disksLostSet(host, after),
     ]),
     ...undeclared(v),
-    ...setByHandDeviations(v),
-    ...(before === null ? [] : unexpectedRowChanges([...desired.hosts, ...after.leaving], before, rows, named)),
+    ...manualSettingDeviations(v),
+    ...(before === null ? [] : unexpectedMemberChanges([...desired.hosts, ...after.leaving], before, rows, named)),
   ];
   // A failed node keeps the others from reporting their settings, and matters more.
-  const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadSettingDeviations(v);
+  const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadableSettingDeviations(v);
   return [...found.map(stoppedOnPurpose(after)), ...unread, ...toolDeviations(own, after)];
 }
 
@@ -323,7 +328,7 @@ function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: Cluste
   }
   const found = [
     ...decommissioned(node, row),
-    ...wrongPorts(node, 'Deploy: the BE restarts with the ports of cluster.yaml.', declaredAndShownPorts(be, row)),
+    ...wrongPorts(node, 'Deploy: the BE restarts with the ports of cluster.yaml.', declaredAndReportedPorts(be, row)),
     ...sqlDeviations(v, node),
   ];
   if (!row.alive) return [...found, dead(node, host, row.err_msg)];
@@ -332,7 +337,7 @@ function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: Cluste
 
 /** Whether an undeclared row may belong to this node. `undeclared` reports that row. */
 const mayHaveUndeclaredRow = (v: ClusterView, key: string): boolean =>
-  undeclaredRows(v).some(({ nodes }) => nodes.some(node => node.key === key));
+  undeclaredMembers(v).some(({ nodes }) => nodes.some(node => node.key === key));
 
 function decommissioned(node: string, row: BackendRow): Deviation[] {
   if (!row.system_decommissioned && !row.cluster_decommissioned) return [];
@@ -370,7 +375,7 @@ function undeclared(v: ClusterView): Deviation[] {
       return [draining(row, machine?.be[service.name]?.drain, v.rows?.clone_error)];
     return [extra(row, `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`)];
   });
-  const others = answeredByForeignFe(v) ? [] : undeclaredRows(v);
+  const others = answeredByForeignFe(v) ? [] : undeclaredMembers(v);
   return [
     ...leaving,
     // `frontend` already reports an FE with other ports.
@@ -378,27 +383,27 @@ function undeclared(v: ClusterView): Deviation[] {
   ];
 }
 
-function mismatchedRowDeviation({ row, nodes, hint }: UndeclaredRow): Deviation {
+function mismatchedRowDeviation({ row, nodes, hint }: UndeclaredMember): Deviation {
   const [node] = nodes;
   if (node === undefined) return extra(row, hint);
-  if (nodes.length > 1) return finding('renamed', rowEndpoint(row), 'the address of its machine', 'a name', hint);
+  if (nodes.length > 1) return finding('renamed', memberEndpoint(row), 'the address of its machine', 'a name', hint);
   const kind = row.host === node.host.address ? 'wrong-ports' : 'renamed';
-  return finding(kind, node.key, `the row ${declaredEndpoint(node)}`, rowEndpoint(row), hint);
+  return finding(kind, node.key, `the row ${declaredEndpoint(node)}`, memberEndpoint(row), hint);
 }
 
 const extra = (row: FrontendRow | BackendRow, hint: string): Deviation =>
   finding(
     'stranger',
-    rowEndpoint(row),
+    memberEndpoint(row),
     'not in cluster.yaml',
-    `a registered ${nodeKindOfRow(row)}, Alive ${row.alive}`,
+    `a registered ${nodeKindOfMember(row)}, Alive ${row.alive}`,
     hint,
   );
 
 const draining = (row: BackendRow, drain: BeData['drain'], cloneError: string | undefined): Deviation =>
   finding(
     'draining',
-    rowEndpoint(row),
+    memberEndpoint(row),
     'no tablet',
     `${row.tablet_num} tablets left${drain === undefined ? '' : describeDrainProgress(row.tablet_num, drain)}`,
     `Deploy again later: the BE is removed once it holds no tablet. ${

@@ -66,7 +66,7 @@ function mayRun({ cluster, hosts }: World, frontend: string): boolean {
 }
 
 /** Returns the addresses of FEs that answer, but have not shown their list. */
-export const unreadBlacklists = ({ blacklists = {}, answers }: World): string[] =>
+export const frontendsWithUnknownBlacklist = ({ blacklists = {}, answers }: World): string[] =>
   Object.keys(blacklists).filter(
     frontend => blacklists[frontend]?.known === false && nodeAnswers(answers, nodeKey(frontend, 'starrocks-fe')),
   );

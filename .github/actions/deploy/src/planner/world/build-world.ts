@@ -108,7 +108,7 @@ export const updateFeData = (machine: ObservedMachine, change: (fe: FeData) => F
 });
 
 /** Changes what the leader shows in SHOW FRONTENDS and SHOW BACKENDS. Without a leader, the world stays as it is. */
-export function updateRows(world: World, change: (rows: ClusterRows) => Partial<ClusterRows>): World {
+export function updateClusterRows(world: World, change: (rows: ClusterRows) => Partial<ClusterRows>): World {
   if (!world.cluster.known) return world;
   const { value } = world.cluster;
   return { ...world, cluster: known({ ...value, ...change(value) }) };
@@ -119,7 +119,7 @@ export const updateBackendRow = (
   node: Parameters<typeof isBackendAt>[1],
   change: Partial<BackendRow>,
 ): World =>
-  updateRows(world, rows => ({
+  updateClusterRows(world, rows => ({
     backends: rows.backends.map(row => (isBackendAt(row, node) ? { ...row, ...change } : row)),
   }));
 
@@ -127,7 +127,7 @@ export const updateBackendRow = (
 export function withNewLeader(world: World, host: string): World {
   const role = (row: FrontendRow) =>
     row.host === host ? ('LEADER' as const) : row.role === 'LEADER' ? ('FOLLOWER' as const) : row.role;
-  return updateRows(world, ({ frontends }) => ({
+  return updateClusterRows(world, ({ frontends }) => ({
     leader: host,
     frontends: frontends.map(row => ({ ...row, role: role(row) })),
   }));

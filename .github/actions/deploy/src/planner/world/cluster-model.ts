@@ -1,7 +1,7 @@
 import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { releaseOfImage } from '#compiler/releases/compare.ts';
 import { newBackendRow, newFrontendRow, updateFeData } from './build-world.ts';
-import { rowsAfterFounding } from './by-sql/table.ts';
+import { sqlStateOfNewCluster } from './by-sql/table.ts';
 import { majority } from './gates.ts';
 import { withStoppedContainer } from './machine-operations.ts';
 import { backendPlacementOf, placementsOf } from './placement.ts';
@@ -21,13 +21,13 @@ import {
   nodeKey,
   type ObservedMachine,
   reachedMachines,
-  type UpgradeSwitches,
+  type UpgradeSettings,
   unknown,
   type World,
 } from './world.ts';
 
 /** StarRocks' own default values. */
-const DEFAULT_SWITCHES: UpgradeSwitches = {
+const DEFAULT_SWITCHES: UpgradeSettings = {
   tablet_sched_max_scheduling_tablets: '10000',
   tablet_sched_max_balancing_tablets: '500',
   tablet_sched_disable_balance: 'false',
@@ -36,7 +36,7 @@ const DEFAULT_SWITCHES: UpgradeSwitches = {
 };
 
 /** Returns the world after everything that running processes do on their own: found, elect, join, send heartbeats. */
-export function afterHeartbeats(desired: ClusterJson, world: World): World {
+export function worldAfterHeartbeats(desired: ClusterJson, world: World): World {
   const seen = reachedMachines(world.hosts);
   const machines = withoutCrashing(desired, seen, world.answers);
   const cluster = withSelfRegisteredNodes(desired, electLeader(desired, world, machines), machines);
@@ -54,7 +54,7 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
   }
   if (!cluster.known) return { ...world, cluster, answers: withAnswers(world.answers, answering) };
   const { value: rows } = cluster;
-  const switches: Record<string, UpgradeSwitches> = {};
+  const switches: Record<string, UpgradeSettings> = {};
   const blacklists: Record<string, Known<readonly BlacklistEntry[]>> = {};
   const heard = mapOrSame(rows.frontends, row => {
     const here = declared.frontendsOf.get(row.host)?.[0];
@@ -139,12 +139,12 @@ function withoutCrashing(
 }
 
 /** Returns the world after a wait. Unhealthy tablets are copied if the scheduler is on and enough BEs can take them. */
-export function afterWait(desired: ClusterJson, world: World): World {
-  const after = afterHeartbeats(desired, world);
+export function worldAfterWait(desired: ClusterJson, world: World): World {
+  const after = worldAfterHeartbeats(desired, world);
   const rows = after.cluster.known ? after.cluster.value : null;
   if (rows === null || (rows.unhealthy_tablets ?? 0) === 0) return after;
   const isOff = after.switches[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
-  if (isOff || countTabletTargets(rows.backends) < desired.default_replication_num) return after;
+  if (isOff || countBackendsAcceptingTablets(rows.backends) < desired.default_replication_num) return after;
   return { ...after, cluster: known({ ...rows, unhealthy_tablets: 0 }) };
 }
 
@@ -309,13 +309,13 @@ function withLeader(rows: readonly FrontendRow[]): readonly FrontendRow[] | null
 }
 
 /** Number of BEs that can take tablets. */
-export const countTabletTargets = (rows: readonly BackendRow[]): number =>
+export const countBackendsAcceptingTablets = (rows: readonly BackendRow[]): number =>
   rows.filter(row => row.alive && !row.system_decommissioned && row.computes !== true).length;
 
 /** Tablets leave decommissioned BEs if enough other BEs can take them. */
 function withDrainedTablets(desired: ClusterJson, rows: readonly BackendRow[]): readonly BackendRow[] {
   if (!rows.some(row => row.system_decommissioned && row.tablet_num !== 0)) return rows;
-  if (countTabletTargets(rows) < desired.default_replication_num) return rows;
+  if (countBackendsAcceptingTablets(rows) < desired.default_replication_num) return rows;
   return rows.map(row => (row.system_decommissioned ? { ...row, tablet_num: 0 } : row));
 }
 
@@ -374,7 +374,7 @@ function electLeader(desired: ClusterJson, { cluster }: World, machines: Machine
     tablets: founds ? 0 : null,
     root_open: false,
     user_missing: false,
-    ...(founds && rowsAfterFounding(desired)),
+    ...(founds && sqlStateOfNewCluster(desired)),
   });
 }
 

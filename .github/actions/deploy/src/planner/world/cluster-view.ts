@@ -1,7 +1,7 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import { groupBy } from '../../base/group-by.ts';
-import type { Intent } from '../../base/verbs.ts';
+import type { PlannerIntent } from '../../base/verbs.ts';
 import { blacklistedIds, blacklistingsOf } from './blacklists.ts';
 import { hasHeartbeatSince, missesHeartbeats, newestHeartbeat } from './liveness.ts';
 import { memoize } from './memoize.ts';
@@ -27,7 +27,7 @@ export interface RunRequest {
   readonly hosts: ReadonlySet<string> | null;
   /** The only service that the run may change on these hosts, or null for all. */
   readonly service: ServiceName | null;
-  readonly intent: Intent;
+  readonly intent: PlannerIntent;
   /** Only for `reboot`: a shell command for each machine, before anything stops there. */
   readonly before?: string;
 }
@@ -266,7 +266,7 @@ export const unhealthyTabletBaseline = memoize(
 );
 
 /** Rows of BEs that neither cluster.yaml nor its history in git names. */
-export const undeclaredBackendRows = memoize(({ rows, desired, world }: ClusterView): readonly BackendRow[] => {
+export const undeclaredBackendMembers = memoize(({ rows, desired, world }: ClusterView): readonly BackendRow[] => {
   const places = [placementsOf(desired.hosts), placementsOf(world.leaving)];
   return rows?.backends.filter(row => places.every(those => backendPlacementOf(those, row) === undefined)) ?? [];
 });
@@ -288,7 +288,7 @@ export const isSelectedAndReachable = (node: ClusterNode): boolean => node.selec
 export const isUpToDate = (node: ClusterNode): boolean => node.container?.digest === node.service.digest;
 
 /** Whether the node's container has an outdated definition, and this run may restart it. */
-export const needsNewDefinition = (node: ClusterNode): boolean =>
+export const needsNewContainerDefinition = (node: ClusterNode): boolean =>
   isSelectedAndReachable(node) && node.container !== null && !isUpToDate(node);
 
 export const isContainerRunning = (node: Pick<ClusterNode, 'container'>): boolean =>
@@ -335,7 +335,7 @@ export function isNodeUp(node: ClusterNode, memory: RunMemory): boolean {
   if (before === undefined || before.start_time === null) return true;
   // Alive and Join stay true through a whole restart (seen on a real FE): only a newer start time says that the node is
   // back. It comes with the answer to a heartbeat, and is by the node's clock: the leader's may be behind it.
-  const start = rowStartTime(row);
+  const start = reportedStartTime(row);
   return (start !== null && start > before.start_time) || heardAgain(node, row);
 }
 
@@ -418,7 +418,7 @@ export const observedReleases = ({ row, container }: ClusterNode) => ({
   tagged: container === null ? null : releaseOfImage(container.image),
 });
 
-export const rowStartTime = (row: FrontendRow | BackendRow): string | null =>
+export const reportedStartTime = (row: FrontendRow | BackendRow): string | null =>
   'start_time' in row ? row.start_time : row.last_start_time;
 
 /** Cached for each observation of a machine, because several rules ask in every wave. */

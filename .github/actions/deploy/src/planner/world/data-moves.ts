@@ -43,7 +43,10 @@ export function foldersMovedByHand({ service, machine }: Pick<ClusterNode, 'serv
 }
 
 /** Returns the copies that the container already mounts, and whose old folders have not been renamed yet. */
-export function mountedCopies(service: FeService | BeService, machine: ObservedMachine | null): readonly DataCopy[] {
+export function mountedDataCopies(
+  service: FeService | BeService,
+  machine: ObservedMachine | null,
+): readonly DataCopy[] {
   const mounts = machine === null ? undefined : mountsOf(service, machine);
   if (machine?.copies === undefined || mounts === undefined) return [];
   return dataFoldersOf(service).flatMap(({ container, host: to }) =>

@@ -51,7 +51,7 @@ function changeOf(name: string, was: string | undefined, is: string | undefined)
 }
 
 /** The files of a machine from which Compose makes its containers. */
-export const DEFINITION_FILES: readonly string[] = ['docker-compose.yml', '.env'];
+export const CONTAINER_DEFINITION_FILES: readonly string[] = ['docker-compose.yml', '.env'];
 
 /** Returns the text of a machine's file; undefined if there is none or it is not known. */
 type ReadDefinitionFile = (address: string, path: string) => string | undefined;
@@ -62,7 +62,7 @@ type Keys = Readonly<Record<string, unknown>>;
  * Names the values from cluster.yaml that differ in the containers of nodes, by node key: `FLAG true → True`. Nodes are
  * missing where none differs, or where the old definition is unknown.
  */
-export function describeDefinitionChanges(
+export function describeContainerDefinitionChanges(
   hosts: readonly CompiledHost[],
   { now, wanted }: { readonly now: ReadDefinitionFile; readonly wanted: ReadDefinitionFile },
 ): Readonly<Record<string, string>> {
@@ -76,8 +76,8 @@ export function describeDefinitionChanges(
       : valuesOf(keysOf(services[service]), parseCompiledConf(env, {}));
   };
   const changes = hosts.flatMap(host => {
-    const before = DEFINITION_FILES.map(path => now(host.address, path));
-    const after = DEFINITION_FILES.map(path => wanted(host.address, path));
+    const before = CONTAINER_DEFINITION_FILES.map(path => now(host.address, path));
+    const after = CONTAINER_DEFINITION_FILES.map(path => wanted(host.address, path));
     if (before.every((text, at) => text === after[at])) return [];
     return nodeServicesOf(host).flatMap(({ name }) => {
       const [was, is] = [valuesIn(before, name), valuesIn(after, name)];

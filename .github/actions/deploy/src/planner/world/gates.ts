@@ -1,5 +1,5 @@
 import { joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
-import { blacklistingsOf, unreadBlacklists } from './blacklists.ts';
+import { blacklistingsOf, frontendsWithUnknownBlacklist } from './blacklists.ts';
 import {
   allBackends,
   allFrontends,
@@ -12,7 +12,7 @@ import {
   isNodeDown,
   isNodeUp,
   isSelectedAndReachable,
-  undeclaredBackendRows,
+  undeclaredBackendMembers,
   unhealthyBackends,
   unhealthyTabletBaseline,
 } from './cluster-view.ts';
@@ -42,7 +42,7 @@ const gates = {
   'quorum-without': gate<OneNode>(quorumWithout),
   /** The cluster has exactly two followers, and both are up. */
   'both-vote': gate<unknown>(v => {
-    const voters = voterRows(v);
+    const voters = votingFrontendRows(v);
     if (voters.length !== 2) return `the cluster has ${plural(voters.length, 'follower')}`;
     const sick = voters.find(row => !isFrontendRowUp(v, row));
     return sick === undefined ? null : `the drop needs the votes of both followers, and ${sick.host} is not healthy`;
@@ -140,7 +140,7 @@ function whyFoundingIsForbidden(v: ClusterView, { founder }: { readonly founder:
   return null;
 }
 
-export const voterRows = (v: ClusterView) => (v.rows?.frontends ?? []).filter(isVoter);
+export const votingFrontendRows = (v: ClusterView) => (v.rows?.frontends ?? []).filter(isVoter);
 
 export const isFrontendRowUp = (v: ClusterView, row: FrontendRow): boolean =>
   allFrontends(v).some(node => node.row === row && isNodeUp(node, v.memory));
@@ -152,7 +152,7 @@ function quorumWithout(v: ClusterView, { node: key }: OneNode): string | null {
   if (node === undefined) return `${key} is not an FE of this cluster`;
   if (v.rows === null) return 'no leader answers, so it is unknown whether the other followers are a majority';
   if (node.row?.role === 'OBSERVER' || node.row?.last_heartbeat === null || isNodeDown(node)) return null;
-  const followers = voterRows(v);
+  const followers = votingFrontendRows(v);
   const others = followers.filter(row => row.host !== node.host.address);
   const missing = others.filter(row => !isFrontendRowUp(v, row));
   const left = others.length - missing.length;
@@ -182,7 +182,7 @@ function othersStandIn(v: ClusterView, { nodes: keys }: Nodes): string | null {
   ];
   const away = new Set([
     ...ailing.filter(node => node.row !== null && !holdsNoTablets(node)).map(node => node.key),
-    ...undeclaredBackendRows(v)
+    ...undeclaredBackendMembers(v)
       .filter(row => !row.alive && row.computes !== true)
       .map(row => row.host),
     ...keys,
@@ -208,7 +208,7 @@ const blacklistClauses = (v: ClusterView, keys: readonly string[]): string =>
     .join('');
 
 function unreadBlacklist({ world }: ClusterView): string | null {
-  const [frontend] = unreadBlacklists(world);
+  const [frontend] = frontendsWithUnknownBlacklist(world);
   return frontend === undefined ? null : `it is unknown which BEs the FE ${frontend} has on its blacklist`;
 }
 
@@ -244,7 +244,7 @@ function othersHealthy(v: ClusterView, { nodes: keys }: Nodes): string | null {
  * Returns how many followers must be up to drop one. The leaving FE counts as a voter until the drop is in the journal,
  * so this is a majority of all voters, including that FE.
  */
-export const votesNeededForDrop = (v: ClusterView): number => majority(voterRows(v).length);
+export const votesNeededForDrop = (v: ClusterView): number => majority(votingFrontendRows(v).length);
 
 function frontendGone(v: ClusterView, { node: key }: OneNode): string | null {
   const node = allFrontends(v).find(candidate => candidate.key === key);
@@ -253,7 +253,7 @@ function frontendGone(v: ClusterView, { node: key }: OneNode): string | null {
   const still = node.machine === null ? !node.row.alive : isNodeDown(node);
   if (!still) return `${key} runs, or its state is unknown`;
   if (node.row.role === 'OBSERVER') return null;
-  const others = voterRows(v).filter(row => row !== node.row);
+  const others = votingFrontendRows(v).filter(row => row !== node.row);
   const left = others.filter(row => isFrontendRowUp(v, row)).length;
   const needed = votesNeededForDrop(v);
   return left >= needed
@@ -262,7 +262,7 @@ function frontendGone(v: ClusterView, { node: key }: OneNode): string | null {
 }
 
 /** BEs that can take tablets, without the given ones. */
-export const tabletTargets = (v: ClusterView, keys: readonly string[]): BeNode[] =>
+export const backendsAcceptingTablets = (v: ClusterView, keys: readonly string[]): BeNode[] =>
   v.backends.filter(
     node =>
       !keys.includes(node.key) &&
@@ -277,7 +277,7 @@ const tooFew = (left: readonly BeNode[], needed: number): string | null =>
     : null;
 
 function backendsWithout(v: ClusterView, { nodes: keys }: Nodes): string | null {
-  const left = tabletTargets(v, keys);
+  const left = backendsAcceptingTablets(v, keys);
   const few = tooFew(left, v.desired.default_replication_num);
   if (few !== null) return few;
   const leaving = allBackends(v).filter(node => keys.includes(node.key) || node.row?.system_decommissioned === true);
@@ -319,7 +319,7 @@ function replacedElsewhere(v: ClusterView, { node: key }: OneNode): string | nul
   if (row.alive) return `${key} is alive`;
   if (row.tablet_num > 0) return `the leader still counts ${row.tablet_num} tablets on ${key}`;
   if (torn !== 0) return torn === null ? 'the number of unhealthy tablets is unknown' : `${torn} tablets are unhealthy`;
-  return tooFew(tabletTargets(v, [key]), v.desired.default_replication_num);
+  return tooFew(backendsAcceptingTablets(v, [key]), v.desired.default_replication_num);
 }
 
 /** Names the BE's empty folders whose disks are in /etc/fstab but not mounted; null if there are none. */
@@ -352,7 +352,7 @@ function disksSpared(v: ClusterView, { node: key }: OneNode): string | null {
 
 function intactMajority(v: ClusterView, { node: key }: OneNode): string | null {
   const node = allFrontends(v).find(candidate => candidate.key === key);
-  const voters = voterRows(v);
+  const voters = votingFrontendRows(v);
   if (node?.row == null || !voters.includes(node.row)) return null;
   const intact = voters.filter(row => row !== node.row && isFrontendRowUp(v, row));
   const needed = majority(voters.length);

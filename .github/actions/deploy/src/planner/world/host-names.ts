@@ -8,11 +8,11 @@ import {
   dataFitsCluster,
   type FeNode,
   isComputeNode,
-  undeclaredBackendRows,
+  undeclaredBackendMembers,
 } from './cluster-view.ts';
 import { memoize } from './memoize.ts';
 import { backendPlacementOf, isComputeService, placementsOf } from './placement.ts';
-import { nodeKindOfRow, renameHostSql, rowEndpoint } from './rows.ts';
+import { memberEndpoint, nodeKindOfMember, renameHostSql } from './rows.ts';
 import { type BackendRow, type ClusterRows, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './world.ts';
 
 /** Returns the IP of an address or host name, as a machine of the cluster resolves it; undefined if unknown. */
@@ -42,7 +42,7 @@ export function withDeclaredAddresses(rows: ClusterRows, hosts: readonly Compile
     return one === undefined || more.length > 0 ? row : { ...row, host: one.host.address, registered };
   });
   // Two rows that lead to one machine are a mistake that a person has to see.
-  const owners = backends.map(rowEndpoint);
+  const owners = backends.map(memberEndpoint);
   return new Set(owners).size === owners.length ? { ...rows, backends } : rows;
 }
 
@@ -63,7 +63,7 @@ export function withRegisteredAddress<S extends { readonly kind: string; readonl
  * A row with a host name where cluster.yaml has an address. StarRocks' documentation of host names lets people rename
  * the nodes of a running cluster.
  */
-export interface RenamedRow {
+export interface RenamedMember {
   readonly row: FrontendRow | BackendRow;
   /** The declared nodes that the row may belong to: just one if its name resolves, or if only one node lacks a row. */
   readonly nodes: readonly ClusterNode[];
@@ -74,7 +74,7 @@ export interface RenamedRow {
 }
 
 /** Returns the rows of declared nodes that are registered under a host name. */
-export const renamedRows = memoize((v: ClusterView): readonly RenamedRow[] => {
+export const renamedMembers = memoize((v: ClusterView): readonly RenamedMember[] => {
   const { rows } = v;
   if (rows === null) return [];
   const own = new Set<object | null>(allFrontends(v).map(node => node.row));
@@ -86,7 +86,7 @@ export const renamedRows = memoize((v: ClusterView): readonly RenamedRow[] => {
         node => node.service.ports.edit_log_port === row.edit_log_port && mayBeRowOf(v, node, row),
       ),
     }));
-  const backends = undeclaredBackendRows(v)
+  const backends = undeclaredBackendMembers(v)
     .filter(row => usesHostNames(v, row))
     .map(row => ({
       row,
@@ -109,10 +109,10 @@ export const renamedRows = memoize((v: ClusterView): readonly RenamedRow[] => {
 const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | BackendRow): boolean =>
   isNameAddress(host) || isNameAddress(desired.master_host);
 
-type Claim = Pick<RenamedRow, 'row' | 'nodes'>;
+type Claim = Pick<RenamedMember, 'row' | 'nodes'>;
 
 /** Returns the address of the row's machine: the one in cluster.yaml if exactly one node fits, else the row's own. */
-export const machineAddressOfRow = ({ row, nodes: [first, ...more] }: Claim): string =>
+export const machineAddressOfMember = ({ row, nodes: [first, ...more] }: Claim): string =>
   first === undefined || more.length > 0 ? row.host : first.host.address;
 
 /** The leader may not reach a node by its name, though it runs. */
@@ -140,15 +140,15 @@ const formOf = ({ host }: FrontendRow | BackendRow): string => (isNameAddress(ho
 const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
   'edit_log_port' in row ? row.role !== 'OBSERVER' : row.computes !== true && desired.shared_data === undefined;
 
-function textOf(v: ClusterView, claim: Claim, isCertain: boolean): Pick<RenamedRow, 'message' | 'hint'> {
+function textOf(v: ClusterView, claim: Claim, isCertain: boolean): Pick<RenamedMember, 'message' | 'hint'> {
   const { row, nodes } = claim;
   const hosts = nodes.map(node => node.host.address).join(' or ');
   if (isCertain) {
-    const message = `The ${nodeKindOfRow(row)} of ${hosts} is registered by ${formOf(row)}, ${rowEndpoint(row)}.`;
+    const message = `The ${nodeKindOfMember(row)} of ${hosts} is registered by ${formOf(row)}, ${memberEndpoint(row)}.`;
     return { message, hint: renameBackHint(v, claim, hosts) };
   }
   return {
-    message: `A ${nodeKindOfRow(row)} is registered by ${formOf(row)}, ${rowEndpoint(row)}. It may be that of ${hosts}.`,
+    message: `A ${nodeKindOfMember(row)} is registered by ${formOf(row)}, ${memberEndpoint(row)}. It may be that of ${hosts}.`,
     hint: `Find out whose name ${row.host} is. ${renameBackHint(v, claim, 'ADDRESS')}`,
   };
 }

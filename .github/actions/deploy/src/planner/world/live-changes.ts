@@ -1,8 +1,8 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
-import { digestMatchesTexts, type KnownDigests } from '#compiler/emit/kept-digests.ts';
+import { isContainerDigestCurrent, type KnownDigests } from '#compiler/emit/kept-digests.ts';
 import { RenderCache } from '#compiler/emit/render-cache.ts';
-import { serviceTextsInFolder } from '#compiler/emit/service-digest.ts';
+import { digestInputsFromHostFolder } from '#compiler/emit/service-digest.ts';
 import { beEnvPrefix } from '#compiler/emit/service-folders.ts';
 import { confValueKind } from '#compiler/releases/known-settings.ts';
 import { type FeOrBe, isLiveSetting, settingDefault } from '#compiler/releases/live-settings.ts';
@@ -45,15 +45,15 @@ export function findLiveChanges(
       if (names.size === 0) continue;
       const texts = new Map(host.files.map(file => [file.path, wanted(host.address, file.path) ?? '']));
       const isOf = (one: string, text: string) => {
-        const all = serviceTextsInFolder(host, name, new Map([...texts, [path, text]]), shared);
-        return digestMatchesTexts(one, all, version, known.get(`${host.address} ${name}`) ?? []);
+        const all = digestInputsFromHostFolder(host, name, new Map([...texts, [path, text]]), shared);
+        return isContainerDigestCurrent(one, all, version, known.get(`${host.address} ${name}`) ?? []);
       };
       // The change is live only if putting the old values back gives exactly the container's digest.
       if (isOf(digest, after) && isOf(from, withOld(after, before, names)))
         found[key] = { from, to: digest, path, settings };
     }
   }
-  const isForAll = sharedByAllFrontends(desired, wanted);
+  const isForAll = sharedFeSettingPredicate(desired, wanted);
   return Object.fromEntries(
     Object.entries(found).filter(
       ([key, { settings }]) => !key.endsWith('/starrocks-fe') || Object.entries(settings).every(isForAll),
@@ -68,7 +68,7 @@ export const confPath = ({ files }: CompiledHost, name: string): string =>
  * Returns a test of whether cluster.yaml gives a setting this value on every FE. StarRocks sets a value on all FEs at
  * once, so a single FE that must keep another value rules a live change out.
  */
-export function sharedByAllFrontends(
+export function sharedFeSettingPredicate(
   { hosts, version }: ClusterJson,
   wanted: MachineFileReader,
 ): (setting: readonly [name: string, value: string]) => boolean {
@@ -191,9 +191,9 @@ export function findMemoryChanges(
     const isOf = (one: string, limit: number): boolean => {
       const texts = new Map(host.files.map(({ path }) => [path, wanted(address, path) ?? '']));
       texts.set('.env', env.replace(lineOf(service), `${variableOf(service)}=${limit}`));
-      return digestMatchesTexts(
+      return isContainerDigestCurrent(
         one,
-        serviceTextsInFolder(host, name, texts, shared),
+        digestInputsFromHostFolder(host, name, texts, shared),
         version,
         known.get(`${address} ${name}`) ?? [],
       );

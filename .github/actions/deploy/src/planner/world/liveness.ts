@@ -31,7 +31,7 @@ export const newestHeartbeat = memoize((rows: readonly Beat[]): string | null =>
 export function missesHeartbeats({ last_heartbeat }: Beat, newest: string | null): boolean {
   // Most rows have the same time. This saves slow parsing, because a plan for many machines compares very often.
   if (last_heartbeat === null || newest === null || last_heartbeat === newest) return false;
-  return parseRowTime(newest) - parseRowTime(last_heartbeat) > MISSED_HEARTBEATS_MS;
+  return parseStarRocksTime(newest) - parseStarRocksTime(last_heartbeat) > MISSED_HEARTBEATS_MS;
 }
 
 /** Milliseconds by which the measured difference of two clocks may be wrong, with a margin. */
@@ -48,7 +48,7 @@ export const hasHeartbeatSince = (
   skews: { readonly node: number; readonly leader: number },
 ): boolean =>
   last_heartbeat !== null &&
-  parseRowTime(last_heartbeat) - skews.leader - (Date.parse(started) - skews.node) > CLOCK_TOLERANCE_MS;
+  parseStarRocksTime(last_heartbeat) - skews.leader - (Date.parse(started) - skews.node) > CLOCK_TOLERANCE_MS;
 
 /**
  * Whether the container has started again, and the leader's row does not show that yet. Both times are by the node's
@@ -57,13 +57,13 @@ export const hasHeartbeatSince = (
  * @param shown the start time in the row, in whole seconds
  */
 export const isRestartUnreported = (started: string, shown: string | null): boolean =>
-  shown !== null && Date.parse(started) - parseRowTime(shown) > 1000;
+  shown !== null && Date.parse(started) - parseStarRocksTime(shown) > 1000;
 
 /**
  * Parses a row's time into milliseconds. Returns NaN for NULL and for the model's time `now`, so that they never
  * compare as older.
  */
-export const parseRowTime = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);
+export const parseStarRocksTime = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);
 
 /**
  * The node gave no answer within the time limit. That does not prove that it is down: while a machine is off, running

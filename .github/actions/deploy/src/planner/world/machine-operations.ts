@@ -15,7 +15,7 @@ import {
   type DataCopy,
   nodeKey,
   type ObservedMachine,
-  type UpgradeSwitches,
+  type UpgradeSettings,
 } from './world.ts';
 
 /** One kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
@@ -136,7 +136,7 @@ export const machineOperations = {
   }),
   /** Save the cluster's settings on an FE's machine before a release change overrides them; null forgets them. */
   writeSwitches: kind<{
-    readonly switches: UpgradeSwitches | null;
+    readonly switches: UpgradeSettings | null;
     /** UnhealthyTabletNum before the release change; null if it is unknown. */
     readonly unhealthy: number | null;
     /** The FE must start with the setting that lets it read the journal of a newer leader. */

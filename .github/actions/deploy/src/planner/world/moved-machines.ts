@@ -9,7 +9,7 @@ import {
   isFrontend,
   isSelectedAndReachable,
 } from './cluster-view.ts';
-import { renamedRows } from './host-names.ts';
+import { renamedMembers } from './host-names.ts';
 import { missesHeartbeats, newestHeartbeat } from './liveness.ts';
 import { memoize } from './memoize.ts';
 import { backendPlacementOf, nodeServicesOf, placementsOf } from './placement.ts';
@@ -94,7 +94,7 @@ export const movedBackends = memoize((v: ClusterView): readonly MovedBackend[] =
 });
 
 /** Returns the BEs that stay at an old address. StarRocks could mistake any of them for the BE that moves. */
-export const backendsLeftAtAddress = (v: ClusterView, from: string): readonly BackendRow[] =>
+export const backendsStayingAtOldAddress = (v: ClusterView, from: string): readonly BackendRow[] =>
   at(v, from).filter(row => movedNodes(v).every(one => one.row !== row || !isSelectedAndReachable(one.node)));
 
 const at = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
@@ -104,12 +104,12 @@ const at = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
  * Returns the rows of dead BEs on unreached machines that may belong to this node. Only for a node that has data of
  * this cluster but no row, and whose files do not show its former address.
  */
-export function possibleFormerRows(v: ClusterView, node: BeNode): readonly BackendRow[] {
+export function possibleFormerRegistrations(v: ClusterView, node: BeNode): readonly BackendRow[] {
   const data = node.machine?.be[node.service.name];
   if (node.row !== null || formerAddress(node) !== null || !hasTabletsToKeep(v, node)) return [];
   if (data === undefined || data.storage === 'empty' || data.member === null) return [];
   const declared = placementsOf(v.desired.hosts);
-  const named = new Set<BackendRow | FrontendRow>(renamedRows(v).map(({ row }) => row));
+  const named = new Set<BackendRow | FrontendRow>(renamedMembers(v).map(({ row }) => row));
   return (v.rows?.backends ?? []).filter(
     row =>
       !named.has(row) &&

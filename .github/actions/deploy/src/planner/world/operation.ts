@@ -1,7 +1,7 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { updateMachine } from './build-world.ts';
 import { settingValueKeys } from './by-sql/settings.ts';
-import { afterHeartbeats } from './cluster-model.ts';
+import { worldAfterHeartbeats } from './cluster-model.ts';
 import { type MutableRunMemory, metadataImagesByFrontend } from './cluster-view.ts';
 import type { SafetyGate } from './gates.ts';
 import { type MachineOperation, machineOperationKind } from './machine-operations.ts';
@@ -58,7 +58,7 @@ export const serviceStoppedBy = (
 ): { readonly host: string; readonly service: ServiceName } | null =>
   stopsService(operation) ? { service: 'starrocks-fe', ...operation } : null;
 
-/** Returns the world right after the operation. `afterHeartbeats` adds how the cluster reacts. */
+/** Returns the world right after the operation. `worldAfterHeartbeats` adds how the cluster reacts. */
 export function afterOperation(operation: Operation, desired: ClusterJson, world: World): World {
   if (operation.kind === 'sql') {
     const { statement } = operation;
@@ -90,7 +90,7 @@ export function afterOperations(
     rememberOperation(memory, operation, at);
     at = afterOperation(operation, desired, at);
   }
-  return afterHeartbeats(desired, at);
+  return worldAfterHeartbeats(desired, at);
 }
 
 /** The worlds that an operation can leave behind. */
@@ -102,7 +102,7 @@ export interface OperationOutcomes {
 }
 
 export function operationOutcomes(operation: Operation, desired: ClusterJson, world: World): OperationOutcomes {
-  const done = afterHeartbeats(desired, afterOperation(operation, desired, world));
+  const done = worldAfterHeartbeats(desired, afterOperation(operation, desired, world));
   if (operation.kind === 'sql') {
     const { statement } = operation;
     return { done, cutOff: [world, ...(statementKind(statement).between?.(world, statement) ?? [])] };
@@ -111,7 +111,7 @@ export function operationOutcomes(operation: Operation, desired: ClusterJson, wo
   if (machine?.known !== true) return { done, cutOff: [world] };
   const between = machineOperationKind(operation).between?.(machine.value, operation, desired) ?? [];
   const worlds = between.map(one =>
-    afterHeartbeats(
+    worldAfterHeartbeats(
       desired,
       updateMachine(world, operation.host, () => one),
     ),

@@ -65,14 +65,14 @@ export const nodeIdentity = ({ host, service }: Pick<Placement, 'host' | 'servic
   port: service.kind === 'fe' ? service.ports.edit_log_port : service.ports.heartbeat_service_port,
 });
 
-/** Returns `address:port` of a declared node, in the form that `rowEndpoint` has for a row. */
+/** Returns `address:port` of a declared node, in the form that `memberEndpoint` has for a row. */
 export function declaredEndpoint(node: Pick<Placement, 'host' | 'service'>): string {
   const { host, port } = nodeIdentity(node);
   return hostPort(host, port);
 }
 
 /** Returns the name, the declared number and the number in the row for each port of a BE but its heartbeat port. */
-export const declaredAndShownPorts = ({ ports }: BeService, row: BackendRow) =>
+export const declaredAndReportedPorts = ({ ports }: BeService, row: BackendRow) =>
   [
     ['be_port', ports.be_port, row.be_port],
     ['be_http_port', ports.be_http_port, row.http_port],

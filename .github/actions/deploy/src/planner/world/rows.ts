@@ -2,11 +2,11 @@ import { hostPort } from '#compiler/contract/address.ts';
 import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import type { BackendRow, FrontendRow, World } from './world.ts';
 
-export const nodeKindOfRow = (row: FrontendRow | BackendRow): string =>
+export const nodeKindOfMember = (row: FrontendRow | BackendRow): string =>
   'edit_log_port' in row ? 'FE' : row.computes === true ? 'compute node' : 'BE';
 
 /** The address and port by which the cluster knows the node. */
-export const rowEndpoint = (row: FrontendRow | BackendRow): string =>
+export const memberEndpoint = (row: FrontendRow | BackendRow): string =>
   hostPort(row.host, 'edit_log_port' in row ? row.edit_log_port : row.heartbeat_port);
 
 /** Whether the FE counts for the majority. A follower that never joined does not (seen on a real FE). */
@@ -21,7 +21,7 @@ export const renameHostSql = (kind: 'FRONTEND' | 'BACKEND', from: string, to: st
   `ALTER SYSTEM MODIFY ${kind} HOST "${from}" TO "${to}"`;
 
 /** A row of SHOW FRONTENDS or SHOW BACKENDS that a plan adds, changes or drops. */
-export interface RowChange {
+export interface MemberChange {
   /** `FE 10.0.0.1:9010` or `BE 10.0.0.1:9050`: the port is part of the node's identity. */
   readonly row: string;
   /** Role, release and location, and whether the BE is drained; null if there is no row. */
@@ -29,17 +29,17 @@ export interface RowChange {
   readonly after: string | null;
 }
 
-export interface ExpectedRowChanges {
-  readonly changes: readonly RowChange[];
+export interface ExpectedMemberChanges {
+  readonly changes: readonly MemberChange[];
   /** Number of rows that stay as they were. A restart does not count as a change. */
   readonly unchanged: number;
 }
 
 /** Compares the cluster's rows before a plan with those after all its steps have succeeded. */
-export function expectedRowChanges(before: World, after: World): ExpectedRowChanges {
+export function expectedMemberChanges(before: World, after: World): ExpectedMemberChanges {
   const [was, is] = [rowsOf(before), rowsOf(after)];
   const changes = [...new Set([...was.keys(), ...is.keys()])]
-    .map((row): RowChange => ({ row, before: was.get(row) ?? null, after: is.get(row) ?? null }))
+    .map((row): MemberChange => ({ row, before: was.get(row) ?? null, after: is.get(row) ?? null }))
     .filter(change => change.before !== change.after);
   return { changes, unchanged: [...is].filter(([row, text]) => was.get(row) === text).length };
 }
@@ -48,8 +48,8 @@ const rowsOf = ({ cluster }: World): ReadonlyMap<string, string> =>
   new Map(
     cluster.known
       ? [
-          ...cluster.value.frontends.map(row => [`FE ${rowEndpoint(row)}`, describeFrontendRow(row)] as const),
-          ...cluster.value.backends.map(row => [`BE ${rowEndpoint(row)}`, describeBackendRow(row)] as const),
+          ...cluster.value.frontends.map(row => [`FE ${memberEndpoint(row)}`, describeFrontendRow(row)] as const),
+          ...cluster.value.backends.map(row => [`BE ${memberEndpoint(row)}`, describeBackendRow(row)] as const),
         ]
       : [],
   );

@@ -6,8 +6,8 @@ import { hideIfSecret } from '#compiler/rules/secret-detection.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { type ClusterNode, type ClusterView, isUpToDate, observedReleases, readOnlyView } from './cluster-view.ts';
 import { matchesShownValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
-import { confPath, liveSettingValue, type MachineFileReader, sharedByAllFrontends } from './live-changes.ts';
-import { containerAt, type Known, known, type SettingDrift, UPGRADE_SWITCHES, type World } from './world.ts';
+import { confPath, liveSettingValue, type MachineFileReader, sharedFeSettingPredicate } from './live-changes.ts';
+import { containerAt, type Known, known, type SettingDrift, UPGRADE_SETTING_NAMES, type World } from './world.ts';
 
 export function driftOf({ setting_drift }: World, key: string): readonly SettingDrift[] {
   const drift = setting_drift?.[key];
@@ -101,10 +101,10 @@ export function findSettingDrift(
   running: RunningSettings,
 ): NonNullable<World['setting_drift']> {
   const v = readOnlyView(desired, world);
-  const isForAll = sharedByAllFrontends(desired, texts.wanted);
+  const isForAll = sharedFeSettingPredicate(desired, texts.wanted);
   // While the release changes, a deploy overrides these settings on purpose.
   const isHeld = v.frontends.some(({ machine }) => machine?.fe.state.switches != null || machine?.fe.state.reads_newer);
-  const held: readonly string[] = isHeld ? UPGRADE_SWITCHES : [];
+  const held: readonly string[] = isHeld ? UPGRADE_SETTING_NAMES : [];
   const found = [...v.frontends, ...v.backends].flatMap((node): [string, Known<readonly SettingDrift[]>][] => {
     const shown = running[node.key];
     if (shown === undefined || node.container === null) return [];

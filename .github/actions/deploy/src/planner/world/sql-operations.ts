@@ -4,9 +4,9 @@ import {
   newBackendRow,
   newFrontendRow,
   updateBackendRow,
+  updateClusterRows,
   updateFeData,
   updateMachine,
-  updateRows,
   withNewLeader,
 } from './build-world.ts';
 import { type SqlEntryStatement, sqlEntries } from './by-sql/table.ts';
@@ -18,7 +18,7 @@ import {
   type FrontendRow,
   IPV4_MAPPED_PREFIX,
   isBackendAt,
-  type UpgradeSwitches,
+  type UpgradeSettings,
   type World,
 } from './world.ts';
 
@@ -103,7 +103,7 @@ const sqlOperations = {
     after: (world, { host }) => withNewLeader(world, host),
   }),
   /** Changes all running FEs. An FE that starts later has the values of its fe.conf. */
-  setSwitches: kind<{ readonly switches: UpgradeSwitches }>({
+  setSwitches: kind<{ readonly switches: UpgradeSettings }>({
     text: 'changing tablet balancing',
     after: (world, { switches }) => withSwitches(world, Object.keys(world.switches), switches),
     // It changes each FE separately: if one FE is down, it fails, but the others have changed (seen).
@@ -157,28 +157,28 @@ function blacklistChange(text: string, entry: (id: string) => BlacklistEntry | n
 }
 
 const withFrontend = (world: World, { host, port }: AboutNode, role: FrontendRow['role']): World =>
-  updateRows(world, ({ frontends }) =>
+  updateClusterRows(world, ({ frontends }) =>
     frontends.some(row => row.host === host)
       ? {}
       : { frontends: [...frontends, newFrontendRow(host, port, role, frontends[0]?.cluster_id ?? '')] },
   );
 
 const withBackend = (world: World, added: BackendRow): World =>
-  updateRows(world, ({ backends }) => {
+  updateClusterRows(world, ({ backends }) => {
     const isThere = backends.some(row => isBackendAt(row, { host: added.host, port: added.heartbeat_port }));
     return isThere ? {} : { backends: [...backends, added] };
   });
 
 function withoutFrontend(world: World, { host }: AboutNode): World {
-  return updateRows(world, rows => ({ frontends: rows.frontends.filter(row => row.host !== host) }));
+  return updateClusterRows(world, rows => ({ frontends: rows.frontends.filter(row => row.host !== host) }));
 }
 
 function withoutBackend(world: World, node: AboutNode): World {
-  return updateRows(world, rows => ({ backends: rows.backends.filter(row => !isBackendAt(row, node)) }));
+  return updateClusterRows(world, rows => ({ backends: rows.backends.filter(row => !isBackendAt(row, node)) }));
 }
 
 function movedBackend(world: World, { to, ...node }: AboutNode & { readonly to: string }): World {
-  return updateRows(world, rows => ({
+  return updateClusterRows(world, rows => ({
     backends: rows.backends.map(row => {
       const { registered: _, ...others } = row;
       return isBackendAt(row, node) ? { ...others, host: to } : row;
@@ -186,7 +186,7 @@ function movedBackend(world: World, { to, ...node }: AboutNode & { readonly to: 
   }));
 }
 
-const withSwitches = (world: World, addresses: readonly string[], switches: UpgradeSwitches): World => ({
+const withSwitches = (world: World, addresses: readonly string[], switches: UpgradeSettings): World => ({
   ...world,
   switches: { ...world.switches, ...Object.fromEntries(addresses.map(address => [address, switches])) },
 });

@@ -4,11 +4,11 @@ import {
   type ClusterNode,
   type ClusterView,
   isComputeNode,
-  undeclaredBackendRows,
+  undeclaredBackendMembers,
 } from './cluster-view.ts';
-import { renamedRows } from './host-names.ts';
+import { renamedMembers } from './host-names.ts';
 import { memoize } from './memoize.ts';
-import { nodeKindOfRow, rowEndpoint } from './rows.ts';
+import { memberEndpoint, nodeKindOfMember } from './rows.ts';
 import type { BackendRow, DeployMarker, FrontendRow, ObservedMachine } from './world.ts';
 
 /** Returns the machine's deploy marker if another cluster wrote it; null if the machine is free or in this cluster. */
@@ -20,7 +20,7 @@ export const answeredByForeignFe = ({ rows, machines }: ClusterView): boolean =>
   (machines.get(rows?.asked ?? '')?.strangers.length ?? 0) > 0;
 
 /** A registered node that neither cluster.yaml nor its history in git names by the address and port of its row. */
-export interface UndeclaredRow {
+export interface UndeclaredMember {
   readonly code: 'E_RENAMED' | 'E_FE_PORT_MOVED' | 'E_BE_PORT_MOVED' | 'E_COMPUTE_NODES' | 'E_UNKNOWN_MEMBER';
   readonly row: FrontendRow | BackendRow;
   /** The declared nodes that the row may belong to; [] if it belongs to none of them. */
@@ -30,13 +30,13 @@ export interface UndeclaredRow {
   readonly hint: string;
 }
 
-export const undeclaredRows = memoize((v: ClusterView): readonly UndeclaredRow[] => {
+export const undeclaredMembers = memoize((v: ClusterView): readonly UndeclaredMember[] => {
   const { rows } = v;
   if (rows === null) return [];
   const own = new Set<object | null>(allFrontends(v).map(node => node.row));
-  const known = new Map(renamedRows(v).map(one => [one.row, one]));
-  const all = [...rows.frontends.filter(row => !own.has(row)), ...undeclaredBackendRows(v)];
-  return all.map((row): UndeclaredRow => {
+  const known = new Map(renamedMembers(v).map(one => [one.row, one]));
+  const all = [...rows.frontends.filter(row => !own.has(row)), ...undeclaredBackendMembers(v)];
+  return all.map((row): UndeclaredMember => {
     const found = known.get(row);
     if (found !== undefined) return { code: 'E_RENAMED', ...found };
     return 'edit_log_port' in row ? strangeFrontend(v, row) : strangeBackend(v, row);
@@ -44,13 +44,13 @@ export const undeclaredRows = memoize((v: ClusterView): readonly UndeclaredRow[]
 });
 
 const inNoFile = (row: FrontendRow | BackendRow): string =>
-  `The ${nodeKindOfRow(row)} ${rowEndpoint(row)} is registered${row.alive ? ' and alive' : ''}, but it is neither in cluster.yaml nor in its git history.`;
+  `The ${nodeKindOfMember(row)} ${memberEndpoint(row)} is registered${row.alive ? ' and alive' : ''}, but it is neither in cluster.yaml nor in its git history.`;
 
 /** Only a node that is down may be forgotten, and only if its machine does not come back. */
 const dropRow = ({ host }: FrontendRow | BackendRow): string =>
   `\`npm run repair -- drop --hosts ${host} --reason …\` removes its row.`;
 
-function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredRow {
+function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
   const node = v.frontends.find(one => one.host.address === row.host);
   if (node !== undefined) {
     return {
@@ -72,10 +72,10 @@ function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredRow {
 }
 
 /** Explains a row that matches no declared BE: either a node's port has changed, or nobody declared the node. */
-function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredRow {
+function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredMember {
   const { host, heartbeat_port: port } = row;
   const cn = row.computes === true;
-  const what = nodeKindOfRow(row);
+  const what = nodeKindOfMember(row);
   const node = v.backends.find(one => one.host.address === host && one.row === null && isComputeNode(one) === cn);
   if (node !== undefined) {
     return {
@@ -96,4 +96,4 @@ function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredRow {
 const dropBackendRow = (row: BackendRow): string =>
   row.tablet_num === 0
     ? dropRow(row)
-    : `let StarRocks copy its ${row.tablet_num} tablets from other BEs with \`ALTER SYSTEM DECOMMISSION BACKEND "${rowEndpoint(row)}"\`. Once none is left, ${dropRow(row)}`;
+    : `let StarRocks copy its ${row.tablet_num} tablets from other BEs with \`ALTER SYSTEM DECOMMISSION BACKEND "${memberEndpoint(row)}"\`. Once none is left, ${dropRow(row)}`;

@@ -44,7 +44,7 @@ export interface World {
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
   readonly answers: Readonly<Record<string, Known<boolean>>>;
   /** The balancing settings of each FE that answers, by address. Observed only until a release change restores them. */
-  readonly switches: Readonly<Record<string, UpgradeSwitches>>;
+  readonly switches: Readonly<Record<string, UpgradeSettings>>;
   /** By address of an FE that answers: the BEs and compute nodes that it does not use. Absent if they were not read. */
   readonly blacklists?: Readonly<Record<string, Known<readonly BlacklistEntry[]>>>;
   /** The user lacks the privilege BLACKLIST, so the lists were not read. */
@@ -100,7 +100,7 @@ export interface MemoryChange {
  * Settings that a release change overrides for its duration, with the names of ADMIN SHOW FRONTEND CONFIG. Each FE has
  * its own values, in memory. All but the last control the tablet scheduler.
  */
-export const UPGRADE_SWITCHES = [
+export const UPGRADE_SETTING_NAMES = [
   'tablet_sched_max_scheduling_tablets',
   'tablet_sched_max_balancing_tablets',
   'tablet_sched_disable_balance',
@@ -109,10 +109,10 @@ export const UPGRADE_SWITCHES = [
   'metadata_ignore_unknown_operation_type',
 ] as const;
 
-export type UpgradeSwitches = Readonly<Record<(typeof UPGRADE_SWITCHES)[number], string>>;
+export type UpgradeSettings = Readonly<Record<(typeof UPGRADE_SETTING_NAMES)[number], string>>;
 
-export const sameSwitches = (a: UpgradeSwitches, b: UpgradeSwitches): boolean =>
-  UPGRADE_SWITCHES.every(key => a[key] === b[key]);
+export const areUpgradeSettingsEqual = (a: UpgradeSettings, b: UpgradeSettings): boolean =>
+  UPGRADE_SETTING_NAMES.every(key => a[key] === b[key]);
 
 /** Machines that answered, by address. */
 export type MachinesByAddress = ReadonlyMap<string, ObservedMachine>;
@@ -351,7 +351,7 @@ export interface FeState {
   /** Addresses of other FEs in the cluster. */
   readonly peers: readonly string[];
   /** The cluster's settings from before the release change; null if no change is under way. */
-  readonly switches: UpgradeSwitches | null;
+  readonly switches: UpgradeSettings | null;
   /** UnhealthyTabletNum from before the release change; absent if it was not saved. */
   readonly unhealthy?: number;
   /** A downgrade is under way: the FE starts with the setting that lets it read the journal of a newer leader. */

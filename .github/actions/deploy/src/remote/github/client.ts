@@ -13,10 +13,10 @@ export interface GitHub {
 }
 
 /** The type of process.env. */
-export type Env = Readonly<Record<string, string | undefined>>;
+export type ProcessEnvironment = Readonly<Record<string, string | undefined>>;
 
 /** Returns the URL of the API, which differs on GitHub Enterprise Server. */
-export const gitHubApiUrl = (env: Env): string => env['GITHUB_API_URL'] ?? 'https://api.github.com';
+export const gitHubApiUrl = (env: ProcessEnvironment): string => env['GITHUB_API_URL'] ?? 'https://api.github.com';
 
 export interface GitHubAccess {
   readonly token: string;
@@ -173,21 +173,22 @@ function errorMessageOf({ value }: Answer): string {
 }
 
 /** The account that wrote a comment or an issue. */
-export interface Author {
+export interface GitHubAuthor {
   readonly login: string;
   readonly type: string;
 }
 
 /** Returns the token's account; null for a workflow's token, which is not allowed to read it. */
-export const tokenAccount = (github: GitHub): Promise<Author | null> => nullOnDeployError(github.get<Author>('/user'));
+export const fetchTokenAccount = (github: GitHub): Promise<GitHubAuthor | null> =>
+  nullOnDeployError(github.get<GitHubAuthor>('/user'));
 
 /**
  * Returns a test for whether an author is our own account, because anybody can copy our marker into a comment. Workflow
  * tokens write as bots.
  */
 export const isOwnAuthor =
-  (me: Author | null) =>
-  (author: Author | null): boolean =>
+  (me: GitHubAuthor | null) =>
+  (author: GitHubAuthor | null): boolean =>
     author !== null && (me === null ? author.type === 'Bot' : author.login === me.login);
 
 interface RefusedResponse {

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HttpClient } from '@actions/http-client';
 import { DeployError } from '../../base/error.ts';
-import type { Env } from './client.ts';
+import type { ProcessEnvironment } from './client.ts';
 import { apiUrlOfServer, tokenForServer } from './server.ts';
 
 interface ReleaseAnswer {
@@ -22,12 +22,12 @@ export interface ReleaseLocation {
 /**
  * Downloads the package of a GitHub release into `folder`. A public repository needs no token.
  * @returns the path of the package, and the text of SHA256SUMS
- * @throws NoRelease
+ * @throws NoReleaseError
  */
 export async function downloadRelease(
   { host, repository, tag }: ReleaseLocation,
   folder: string,
-  env: Env,
+  env: ProcessEnvironment,
 ): Promise<{ tarball: string; sums: string }> {
   const token = tokenForServer(host, env);
   const client = new HttpClient('starrocks-ha', [], { allowRetries: true, maxRetries: 3, socketTimeout: 60_000 });

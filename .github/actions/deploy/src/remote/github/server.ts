@@ -1,6 +1,6 @@
 /** Chooses the GitHub server, the URL of its API, and the token that it may receive. */
 import { HttpClient } from '@actions/http-client';
-import type { Env } from './client.ts';
+import type { ProcessEnvironment } from './client.ts';
 
 const GITHUB = 'github.com';
 
@@ -25,15 +25,15 @@ export const gitUrlRepository = (url: string): string | null =>
   /[/:]([^/:]+\/[^/]+?)(?:\.git)?\/?$/.exec(url.trim())?.[1] ?? null;
 
 /** Returns the server on which this workflow runs; null in a terminal. */
-const serverOfRun = (env: Env): string | null => {
+const serverOfRun = (env: ProcessEnvironment): string | null => {
   const url = env['GITHUB_SERVER_URL'];
   return url ? gitUrlHost(`${url}/`) : null;
 };
 
 /** Returns the server for an `OWNER/REPOSITORY` that names no host. */
-export const defaultGitHubServer = (env: Env): string => serverOfRun(env) ?? GITHUB;
+export const defaultGitHubServer = (env: ProcessEnvironment): string => serverOfRun(env) ?? GITHUB;
 
-export function apiUrlOfServer(host: string, env: Env): string {
+export function apiUrlOfServer(host: string, env: ProcessEnvironment): string {
   const [own, api] = [serverOfRun(env), env['GITHUB_API_URL']];
   if (api && (own === null || own === host)) return api;
   if (isHostedByGitHub(host)) return `https://api.${host}`;
@@ -44,7 +44,7 @@ export function apiUrlOfServer(host: string, env: Env): string {
  * Returns the token for a server. The token of one server never goes to another: a workflow's own belongs to its
  * server, and the variables for Enterprise Server are those of `gh` (`gh help environment`).
  */
-export function tokenForServer(host: string, env: Env): string | null {
+export function tokenForServer(host: string, env: ProcessEnvironment): string | null {
   const own = serverOfRun(env);
   const enterprise = isHostedByGitHub(host) ? '' : env['GH_ENTERPRISE_TOKEN'] || env['GITHUB_ENTERPRISE_TOKEN'];
   const other = own === null || own === host ? env['GH_TOKEN'] || env['GITHUB_TOKEN'] : '';
@@ -61,7 +61,7 @@ export const exportTokenCommand = (host: string): string =>
  * Checks whether a server is GitHub, without sending a token, so that GitLab and others never receive one. An
  * Enterprise Server has the path /meta, and answers 401 there in private mode.
  */
-export async function isGitHubServer(host: string, env: Env): Promise<boolean> {
+export async function isGitHubServer(host: string, env: ProcessEnvironment): Promise<boolean> {
   const api = apiUrlOfServer(host, env);
   if (isHostedByGitHub(host) || api === env['GITHUB_API_URL']) return true;
   const client = new HttpClient('starrocks-ha', [], { socketTimeout: 10_000 });

@@ -1,11 +1,11 @@
-import { type Author, type GitHub, isOwnAuthor, tokenAccount } from './client.ts';
+import { fetchTokenAccount, type GitHub, type GitHubAuthor, isOwnAuthor } from './client.ts';
 
 interface Issue {
   readonly number: number;
   readonly state: 'open' | 'closed';
   readonly title: string;
   readonly body: string | null;
-  readonly user: Author | null;
+  readonly user: GitHubAuthor | null;
   readonly labels: readonly { readonly name: string }[];
   /** Set for a pull request, which GitHub lists as an issue too. */
   readonly pull_request?: unknown;
@@ -62,7 +62,7 @@ export async function syncIssue(
 
 /** Returns the open issue, or else the latest: by its label first, then by its author. */
 async function find(github: GitHub, marker: string): Promise<Issue | undefined> {
-  const me = await tokenAccount(github);
+  const me = await fetchTokenAccount(github);
   const ours = isOwnAuthor(me);
   const creator = encodeURIComponent(me?.login ?? WORKFLOW_BOT);
   for (const filter of [`labels=${LABEL}`, `creator=${creator}`]) {

@@ -1,10 +1,10 @@
 import { DeployError } from '../../base/error.ts';
-import { type Author, type GitHub, GitHubError, isOwnAuthor, tokenAccount } from './client.ts';
+import { fetchTokenAccount, type GitHub, type GitHubAuthor, GitHubError, isOwnAuthor } from './client.ts';
 
 interface Comment {
   readonly id: number;
   readonly body: string | null;
-  readonly user: Author | null;
+  readonly user: GitHubAuthor | null;
 }
 
 export type CommentUpsertResult = 'created' | 'updated' | 'unchanged';
@@ -34,9 +34,9 @@ export async function updateComment(
   marker: string,
   body: string,
 ): Promise<'updated' | 'unchanged' | null> {
-  const all = await github.list<Comment>(`issues/${pull}/comments`).catch(throwOldPlanError);
+  const all = await github.list<Comment>(`issues/${pull}/comments`).catch(throwStalePlanCommentError);
   const marked = all.filter(comment => comment.body?.startsWith(marker) === true);
-  const ours = marked.length === 0 ? () => false : isOwnAuthor(await tokenAccount(github));
+  const ours = marked.length === 0 ? () => false : isOwnAuthor(await fetchTokenAccount(github));
   const [there] = marked.filter(comment => ours(comment.user));
   if (there === undefined) return null;
   if (there.body === body) return 'unchanged';
@@ -47,7 +47,7 @@ export async function updateComment(
 }
 
 /** Throws E_OLD_PLAN, except for a token that may not even read comments, because such a token has written none. */
-export function throwOldPlanError(error: unknown): never {
+export function throwStalePlanCommentError(error: unknown): never {
   if (error instanceof GitHubError && error.problem.code === 'E_GITHUB_FORBIDDEN') throw error;
   throw oldPlan('may still show the plan of an earlier commit', error);
 }

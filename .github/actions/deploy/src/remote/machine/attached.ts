@@ -12,7 +12,7 @@ interface AttachedCommand {
 }
 
 /** Runs a command on a machine and streams its output. */
-export const runAttached = (
+export const runStreamedCommand = (
   connection: StreamingConnection,
   { command, sudo, life }: AttachedCommand,
   to: { readonly stdout: Writable; readonly stderr: Writable },
@@ -23,4 +23,4 @@ export const runAttached = (
   );
 
 /** Ends the command, but not the connection. */
-export const stopAttached = ({ input }: StreamedCommand): void => void input.write('stop\n');
+export const stopStreamedCommand = ({ input }: StreamedCommand): void => void input.write('stop\n');

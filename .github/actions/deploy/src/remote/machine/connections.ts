@@ -25,7 +25,7 @@ const OUTPUT_BYTES = 16 * 2 ** 20;
  * The SSH connections of one run to its machines. A lost connection is not reopened until `disconnect` is called,
  * because the run's lock on that machine ended with the connection.
  */
-export class Connections {
+export class MachineConnections {
   readonly #options: Options;
   readonly #pool: ConnectionPool;
   readonly #seen = new Map<string, ObservedMachine>();

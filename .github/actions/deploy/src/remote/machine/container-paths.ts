@@ -15,7 +15,7 @@ export function hostPathOf(path: string, mounts: Readonly<Record<string, string>
  * if the folder is in the container's own layer.
  * @param conf the values of its fe.conf or be.conf
  */
-export function handMadeDataFolders(
+export function dataFoldersOfHandMadeContainer(
   kind: 'fe' | 'be',
   conf: ReadonlyMap<string, string>,
   mounts: Readonly<Record<string, string>>,

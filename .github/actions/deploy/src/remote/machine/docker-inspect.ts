@@ -7,7 +7,7 @@ import {
   unknown,
 } from '../../planner/world/world.ts';
 import { parseJsonOrNull } from './command-output.ts';
-import { handMadeDataFolders } from './container-paths.ts';
+import { dataFoldersOfHandMadeContainer } from './container-paths.ts';
 import type { whyDockerIsUnfit } from './unfit-docker.ts';
 
 export function parseDockerStatus(
@@ -90,13 +90,13 @@ export const parseAdoptedContainers = (text: string, cluster: string): Map<strin
  * `label` has accepted new settings without a restart, and so counts as having the configuration `digest`. The same
  * line in state/declined records that the container refused the settings.
  */
-export interface LiveDigestRecord {
+export interface LiveSettingsRecord {
   readonly service: string;
   readonly label: string;
   readonly digest: string;
 }
 
-export const parseLiveDigestRecords = (text: string): LiveDigestRecord[] =>
+export const parseLiveSettingsRecords = (text: string): LiveSettingsRecord[] =>
   text.split('\n').flatMap(line => {
     const [, service = '', label = '', digest = ''] =
       /^(starrocks-\S+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line) ?? [];
@@ -114,7 +114,7 @@ const changingIn = (text: string, process: string): readonly string[] =>
     ?.slice(process.length + 1)
     .split(',') ?? [];
 
-export const parseConfFact = (text: string): [string, string | null] => {
+export const parseObservedConfFile = (text: string): [string, string | null] => {
   const [name = '', ...lines] = text.split('\n');
   const conf = lines.join('\n');
   return [name, conf.trim() === '' ? null : conf];
@@ -125,7 +125,7 @@ export function withConfFile(hand: HandMadeContainer, conf: string | null): Hand
   if (conf === null) return hand;
   const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
   const values = parseHandWrittenConf(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
-  return { ...hand, conf, data: handMadeDataFolders(kind, values, hand.mounts) };
+  return { ...hand, conf, data: dataFoldersOfHandMadeContainer(kind, values, hand.mounts) };
 }
 
 export interface InspectedContainer {
@@ -146,8 +146,8 @@ export function parseInspectedContainers(
     declined = [],
     changing = '',
   }: {
-    readonly settled?: readonly LiveDigestRecord[];
-    readonly declined?: readonly LiveDigestRecord[];
+    readonly settled?: readonly LiveSettingsRecord[];
+    readonly declined?: readonly LiveSettingsRecord[];
     readonly changing?: string;
   } = {},
 ): InspectedContainer[] {
@@ -156,7 +156,7 @@ export function parseInspectedContainers(
     const taken = labels['starrocks-ha.cluster'] === undefined ? adopted.get(one.Id) : undefined;
     const service = labels['starrocks-ha.service'] ?? taken?.service ?? '';
     const label = labels['starrocks-ha.digest'] ?? taken?.digest ?? '';
-    const digestOf = (lines: readonly LiveDigestRecord[]) =>
+    const digestOf = (lines: readonly LiveSettingsRecord[]) =>
       lines.find(line => line.service === service && line.label === label)?.digest;
     const declines = digestOf(declined);
     const changes = changingIn(changing, `${service} ${one.State.StartedAt}`);

@@ -9,7 +9,7 @@ import type { KnownHosts } from '../ssh/known-hosts.ts';
 import { parseImageEnv, parseJsonOrNull } from './command-output.ts';
 import inventoryScript from './inventory.sh';
 import type { InventoryByAddress, InventoryContainer, MachineInventory, RunningNode } from './machine-seen.ts';
-import { type ProbeQuestion, parseProbe, probeCommand } from './probe.ts';
+import { type ProbeQuestion, parseProbeAnswer, probeCommand } from './probe.ts';
 import { containerIdsInCgroups } from './processes.ts';
 
 export interface InventorySshOptions {
@@ -118,7 +118,7 @@ export function parseInventory(address: string, stdout: string): MachineInventor
     return [nodeOf(text, own, containers)];
   });
   return {
-    facts: parseProbe(machineQuestions(address), stdout.slice(0, at)).machine,
+    facts: parseProbeAnswer(machineQuestions(address), stdout.slice(0, at)).machine,
     nodes,
     root: one('user') === '0',
   };

@@ -3,7 +3,7 @@ import { type MachineChange, SYSCTL_FILE } from '../../planner/conditions/condit
 import makeChangeScript from './make-change.sh';
 
 /** The name under which the script runs, so that people find it among the processes of a machine. */
-export const CHANGE_SCRIPT_NAME = 'starrocks-ha-change';
+export const FIX_SCRIPT_NAME = 'starrocks-ha-change';
 
 function words(change: MachineChange): readonly string[] {
   switch (change.kind) {
@@ -19,7 +19,5 @@ function words(change: MachineChange): readonly string[] {
 }
 
 /** Returns the command that applies one fix to a machine. The script is constant; values are passed as arguments. */
-export const makeChangeCommand = (change: MachineChange): string =>
-  ['sh', '-c', shellQuote(minifyScript(makeChangeScript)), CHANGE_SCRIPT_NAME, ...words(change).map(shellQuote)].join(
-    ' ',
-  );
+export const machineFixCommand = (change: MachineChange): string =>
+  ['sh', '-c', shellQuote(minifyScript(makeChangeScript)), FIX_SCRIPT_NAME, ...words(change).map(shellQuote)].join(' ');

@@ -4,7 +4,7 @@ import { DeployError } from '../../base/error.ts';
 import { minifyScript, shellQuote } from '../../base/shell-text.ts';
 import type { StreamingConnection } from '../ssh/connection.ts';
 import script from './metadata-image.sh';
-import { feFolder } from './requests.ts';
+import { feFolderOnHost } from './requests.ts';
 
 /** A machine with an FE, and the connection to it. */
 export interface FeMachine {
@@ -24,7 +24,7 @@ export async function* readMetadataImage(machine: FeMachine, number: number): As
   const output = new PassThrough();
   const { input, succeeded } = await startScript(
     machine,
-    ['read', feFolder(machine.host, 'meta'), `${number}`],
+    ['read', feFolderOnHost(machine.host, 'meta'), `${number}`],
     output,
   );
   const end = () => output.end();
@@ -48,7 +48,7 @@ export async function* readMetadataImage(machine: FeMachine, number: number): As
 
 /** Returns the folder for the metadata image of a backup: next to the FE's metadata, where no container mounts it. */
 export const restoredMetadataFolder = (host: CompiledHost, backup: string): string =>
-  `${feFolder(host, 'meta')}.backup-${backup}`;
+  `${feFolderOnHost(host, 'meta')}.backup-${backup}`;
 
 /**
  * Unpacks an archive from `readMetadataImage` into a new folder, which gets its final name only when it is complete.

@@ -15,10 +15,10 @@ sudo -n true 2>/dev/null && echo sudo
 echo "disks $(${LIST_DISKS_COMMAND})"`;
 
 /** The read-only shell command that prints the facts of a new machine: user id, sudo rights and free disk space. */
-export const newMachineCommand = `sh -c ${shellQuote(SCRIPT)}`;
+export const inspectNewMachineCommand = `sh -c ${shellQuote(SCRIPT)}`;
 
 /** @returns null if the command did not run, as when a login shell only prints which user to log in as */
-export function parseNewMachine(text: string): NewMachineFacts | null {
+export function parseNewMachineFacts(text: string): NewMachineFacts | null {
   const uid = /^uid (\d+)$/m.exec(text)?.[1];
   if (uid === undefined) return null;
   return {

@@ -3,22 +3,22 @@ import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/
 import { DeployError } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { becomeRootHint } from '../../planner/conditions/access.ts';
-import { DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
+import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
 import { allServicesOf, nodeServicesOf, openedPorts } from '../../planner/world/placement.ts';
 import { type DeployMarker, type LockOwner, type ObservedMachine, unknown } from '../../planner/world/world.ts';
 import { groupLines, parseImageEnv, parseJsonOrNull } from './command-output.ts';
 import {
   foreignContainers,
   parseAdoptedContainers,
-  parseConfFact,
   parseDockerStatus,
   parseInspectedContainers,
-  parseLiveDigestRecords,
+  parseLiveSettingsRecords,
+  parseObservedConfFile,
   withConfFile,
 } from './docker-inspect.ts';
 import observeScript from './observe.sh';
 import { foreignProcesses, parseListeners } from './processes.ts';
-import { parseBeData, parseDataCopies, parseDisks, parseFeData } from './stored-data.ts';
+import { parseBeData, parseDataMoveProgress, parseDisks, parseFeData } from './stored-data.ts';
 import { whyDockerIsUnfit } from './unfit-docker.ts';
 
 const foldersFor = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
@@ -69,7 +69,9 @@ export function observeArguments(host: CompiledHost, before: CachedMachineFacts)
       ];
     }),
     ...host.files.flatMap(({ path, service, sha256 }) =>
-      (service !== null && isKeyValueFile(path)) || DEFINITION_FILES.includes(path) ? ['conf', path, sha256] : [],
+      (service !== null && isKeyValueFile(path)) || CONTAINER_DEFINITION_FILES.includes(path)
+        ? ['conf', path, sha256]
+        : [],
     ),
     ...containers.flatMap(service => Object.values(openedPorts(service)).flatMap(port => ['port', String(port)])),
     ...[...new Set(containers.map(({ image }) => image))].flatMap(image =>
@@ -115,8 +117,8 @@ export function parseObservation(
   if (unseen.length > 0) throw unreadableDataError(host, [...new Set(unseen)]);
   const adopted = parseAdoptedContainers(text('adopted'), cluster.cluster);
   const inspected = parseInspectedContainers(found('inspected'), adopted, parseImageEnv(text('image-env')), {
-    settled: parseLiveDigestRecords(text('live')),
-    declined: parseLiveDigestRecords(text('declined')),
+    settled: parseLiveSettingsRecords(text('live')),
+    declined: parseLiveSettingsRecords(text('declined')),
     changing: text('changing'),
   });
   const containers = inspected.filter(({ cluster: name }) => name === cluster.cluster);
@@ -126,7 +128,7 @@ export function parseObservation(
     endpoint: text('docker-host'),
     proven: inspected.some(({ container }) => !container.started_at.startsWith('0')),
   });
-  const confs = new Map(all('conf').map(parseConfFact));
+  const confs = new Map(all('conf').map(parseObservedConfFile));
   // Map processes to our services. A hand-made container with the name of one of our services counts as that service,
   // so its ports are not reported as taken by another program.
   const pids = new Map(
@@ -156,7 +158,7 @@ export function parseObservation(
       ...foreignProcesses(text('starrocks'), pids),
     ],
     vacant: lines(text('vacant')),
-    ...parseDataCopies(text('copies'), Number(clock)),
+    ...parseDataMoveProgress(text('copies'), Number(clock)),
     ...(found('taken') !== null && { taken: lines(text('taken')) }),
     ...(found('brought') !== null && { brought: lines(text('brought')) }),
     ...(found('unmounted') !== null && { unmounted: lines(text('unmounted')) }),

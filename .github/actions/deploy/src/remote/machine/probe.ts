@@ -98,7 +98,7 @@ export const probeCommand = (questions: readonly ProbeQuestion[]): string =>
  * @param questions the same as in the command and in the same order, because the answers carry no names
  * @throws DeployError E_PROBE if the answer is incomplete
  */
-export function parseProbe(questions: readonly ProbeQuestion[], stdout: string): ProbeAnswer {
+export function parseProbeAnswer(questions: readonly ProbeQuestion[], stdout: string): ProbeAnswer {
   const lines = stdout.split('\n').flatMap(line => {
     const match = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line);
     return match === null

@@ -1,9 +1,9 @@
 import { basename } from 'node:path';
 import { pack } from 'tar-stream';
 import {
-  BE_AWAITED_SECONDS,
   type ClusterJson,
   type CompiledHost,
+  DEFAULT_BE_DOWN_TOLERANCE_SECONDS,
   type ServiceName,
   TOOL_DATA_FOLDERS,
 } from '#compiler/contract/cluster-json.ts';
@@ -11,7 +11,7 @@ import type { DataMove } from '../../planner/world/data-moves.ts';
 import type { MachineOperation } from '../../planner/world/machine-operations.ts';
 import { stopsService } from '../../planner/world/operation.ts';
 import { nodeServicesOf } from '../../planner/world/placement.ts';
-import { type DeployMarker, type LockOwner, UPGRADE_SWITCHES } from '../../planner/world/world.ts';
+import { type DeployMarker, type LockOwner, UPGRADE_SETTING_NAMES } from '../../planner/world/world.ts';
 import type { SessionRequest } from './frames.ts';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
@@ -51,7 +51,7 @@ export const movesData = ({ kind }: SessionOperation): boolean =>
  * Returns how long a BE may stay stopped: 70 % of the time after which StarRocks copies its tablets to other BEs. The
  * rest is left for the BE to start.
  */
-const downSeconds = ({ be_awaited_seconds: awaited = BE_AWAITED_SECONDS }: ClusterJson): number =>
+const downSeconds = ({ be_awaited_seconds: awaited = DEFAULT_BE_DOWN_TOLERANCE_SECONDS }: ClusterJson): number =>
   Math.round(awaited * 0.7);
 
 const pairsOf = (folders: readonly DataMove[]): string[] => folders.flatMap(({ from, to }) => [from, to]);
@@ -88,7 +88,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   ],
   writeState: ({ peers }, host) => [copiesOf(host).join('\n'), ...peers],
   writeSwitches: ({ switches, unhealthy, reads_newer }) => [
-    ...(switches === null ? [] : UPGRADE_SWITCHES.map(key => `${key} ${switches[key]}`)),
+    ...(switches === null ? [] : UPGRADE_SETTING_NAMES.map(key => `${key} ${switches[key]}`)),
     ...(unhealthy === null ? [] : [`unhealthy ${unhealthy}`]),
     ...(reads_newer ? ['reads_newer true'] : []),
   ],
@@ -98,14 +98,14 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   ],
   writeBlacklisted: ({ service, frontends }, host) => [stateFolder(host, service), ...frontends],
   copyMetadata: (operation, host) => [
-    feFolder(host, 'meta'),
+    feFolderOnHost(host, 'meta'),
     operation.release,
     operation.expects,
     String(gracefulExitSeconds(operation)),
   ],
   asideMetadata: ({ reason }, host) => [
-    feFolder(host, 'meta'),
-    feFolder(host, 'state-copy'),
+    feFolderOnHost(host, 'meta'),
+    feFolderOnHost(host, 'state-copy'),
     reason.replace(/[^A-Za-z0-9]+/g, '-').slice(0, 60),
   ],
   adopt: ({ service, container, digest }, host, deployed) => [
@@ -212,7 +212,7 @@ const pathsOf = ({ files }: CompiledHost, service: ServiceName): string[] =>
 const foldersOf = (host: CompiledHost, name: ServiceName) =>
   nodeServicesOf(host).find(service => service.name === name)?.folders ?? [];
 
-export const feFolder = ({ fe }: CompiledHost, use: 'meta' | 'state-copy'): string =>
+export const feFolderOnHost = ({ fe }: CompiledHost, use: 'meta' | 'state-copy'): string =>
   fe?.folders.find(folder => folder.use === use)?.host ?? '';
 
 /** Returns `<folder in the container> <folder on the machine>` for each folder with the service's persistent data. */

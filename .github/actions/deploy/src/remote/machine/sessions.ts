@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { type Known, known, type ObservedMachine } from '../../planner/world/world.ts';
-import type { Connections } from './connections.ts';
+import type { MachineConnections } from './connections.ts';
 import type { SessionOperation } from './requests.ts';
 import { ImageSender } from './send-image.ts';
 import { type MachineSession, type MachineSessionContext, openMachineSession } from './session.ts';
@@ -36,13 +36,13 @@ type Context = Omit<MachineSessionContext, 'files' | 'before'> & {
 
 /** The sessions on the machines that a run changes. Each holds the lock of its machine. */
 export class MachineSessions {
-  readonly #connections: Connections;
+  readonly #connections: MachineConnections;
   readonly #context: Context;
   readonly #open = new Map<string, { readonly host: CompiledHost; readonly session: MachineSession }>();
   readonly #after = new Map<string, AfterOperation>();
   readonly #images = new ImageSender();
 
-  constructor(connections: Connections, context: Context) {
+  constructor(connections: MachineConnections, context: Context) {
     this.#connections = connections;
     this.#context = context;
   }

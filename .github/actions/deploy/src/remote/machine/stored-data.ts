@@ -7,8 +7,8 @@ import {
   type FeData,
   type LostFolder,
   type ObservedMachine,
-  UPGRADE_SWITCHES,
-  type UpgradeSwitches,
+  UPGRADE_SETTING_NAMES,
+  type UpgradeSettings,
 } from '../../planner/world/world.ts';
 import { groupLines } from './command-output.ts';
 
@@ -49,12 +49,12 @@ function roleOf(text: string): Pick<FeData, 'name' | 'role'> {
 }
 
 /** Parses the FE settings, such as tablet balancing, that were saved before an upgrade; null if one is missing. */
-function switchesOf(text: string): UpgradeSwitches | null {
+function switchesOf(text: string): UpgradeSettings | null {
   const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(([, key, value]) => [key, value] as const);
   // Default this setting to false, because files from older releases of this program lack it.
   const written = new Map([['metadata_ignore_unknown_operation_type', 'false'], ...lines]);
-  const found = UPGRADE_SWITCHES.map(key => [key, written.get(key)] as const);
-  return found.every(([, value]) => value !== undefined) ? (Object.fromEntries(found) as UpgradeSwitches) : null;
+  const found = UPGRADE_SETTING_NAMES.map(key => [key, written.get(key)] as const);
+  return found.every(([, value]) => value !== undefined) ? (Object.fromEntries(found) as UpgradeSettings) : null;
 }
 
 function unhealthyOf(text: string): { unhealthy?: number } {
@@ -109,7 +109,7 @@ const NEAR_SECONDS = 3600;
  * @param text for each folder, a line `copy <folder>` followed by that folder's progress file (move-data.sh)
  * @param clock the machine's time, in seconds
  */
-export function parseDataCopies(text: string, clock: number): Pick<ObservedMachine, 'copies'> {
+export function parseDataMoveProgress(text: string, clock: number): Pick<ObservedMachine, 'copies'> {
   const copies = text.split(/^copy /m).flatMap((part): DataCopy[] => {
     const path = part.split('\n', 1)[0] ?? '';
     const word = (name: string): string | undefined => new RegExp(`^${name} (.+)$`, 'm').exec(part)?.[1];

@@ -26,10 +26,12 @@ interface ComparedPaths {
  * @throws DeployError E_BASE, E_GENERATED_BROKEN
  */
 export async function reviewAgainstCommit(base: string, input: ComparedPaths) {
-  const headFiles = fileTexts(await readGeneratedTree(input.generated));
-  const head = clusterJsonIn(headFiles, input.generated);
+  const headFiles = textsByPathOfTree(await readGeneratedTree(input.generated));
+  const head = clusterJsonFromFiles(headFiles, input.generated);
   const baseFiles = await readBaseTree(base, input.generated, head.cluster);
-  const before = baseFiles.has('cluster.json') ? clusterJsonIn(baseFiles, `${input.generated} of ${base}`) : null;
+  const before = baseFiles.has('cluster.json')
+    ? clusterJsonFromFiles(baseFiles, `${input.generated} of ${base}`)
+    : null;
   const keys = {
     before: await readFileAtCommit(process.cwd(), base, input.knownHosts),
     after: await readFile(input.knownHosts, 'utf8').catch(() => ''),
@@ -50,10 +52,10 @@ async function readBaseTree(base: string, generated: string, cluster: string): P
   return moved === undefined ? there : readTreeAtCommit(clone, base, moved.generated);
 }
 
-export const fileTexts = (tree: Awaited<ReturnType<typeof readGeneratedTree>>): Map<string, string> =>
+export const textsByPathOfTree = (tree: Awaited<ReturnType<typeof readGeneratedTree>>): Map<string, string> =>
   new Map([...tree].flatMap(([path, { text }]) => (text === null ? [] : [[path, text] as const])));
 
-export function clusterJsonIn(files: ReadonlyMap<string, string>, where: string): ClusterJson {
+export function clusterJsonFromFiles(files: ReadonlyMap<string, string>, where: string): ClusterJson {
   const text = files.get('cluster.json');
   const { cluster, problems } =
     text === undefined ? { cluster: null, problems: ['it is missing.'] } : readClusterJson(text);

@@ -5,7 +5,7 @@ import { compareReleases, releaseWithoutBuild } from '#compiler/releases/compare
 import type { IrreversibleSetting } from '#compiler/releases/release-table.ts';
 import { settingsBlockingDowngrade } from '#compiler/releases/upgrade-path.ts';
 import type { World } from '../../planner/world/world.ts';
-import { clusterJsonAt, commitsChanging } from './git-history.ts';
+import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';
 
 /**
  * Finds the location labels that BEs still have although they were removed from cluster.yaml. Ignores labels that were
@@ -13,7 +13,7 @@ import { clusterJsonAt, commitsChanging } from './git-history.ts';
  * @param generated the compiled folder, inside a clone
  * @returns labels by address
  */
-export async function findRemovedLocations(
+export async function findRemovedLocationLabels(
   generated: string,
   desired: ClusterJson,
   { cluster }: World,
@@ -33,9 +33,9 @@ export async function findRemovedLocations(
 
 /** Whether cluster.yaml once gave this label to this machine. */
 async function wasLabelDeclared(generated: string, address: string, label: string): Promise<boolean> {
-  for (const commit of await commitsChanging(generated, 'cluster.json', `-S${JSON.stringify(label)}`)) {
+  for (const commit of await commitsChangingPath(generated, 'cluster.json', `-S${JSON.stringify(label)}`)) {
     for (const state of [`${commit}^`, commit]) {
-      const json = await clusterJsonAt(generated, state);
+      const json = await readClusterJsonAtCommit(generated, state);
       if (json !== null && locationIn(json, address) === label) return true;
     }
   }
@@ -60,8 +60,8 @@ export async function findRemovedVariables(
   generated: string,
   desired: ClusterJson,
 ): Promise<Pick<World, 'old_variables'>> {
-  const commits = await commitsChanging(generated, 'cluster.json', VARIABLE_LINE_FILTER);
-  const texts = await Promise.all(commits.map(commit => clusterJsonAt(generated, commit)));
+  const commits = await commitsChangingPath(generated, 'cluster.json', VARIABLE_LINE_FILTER);
+  const texts = await Promise.all(commits.map(commit => readClusterJsonAtCommit(generated, commit)));
   const found = new Map<string, string[]>();
   for (const text of texts) {
     for (const [name, value] of Object.entries(jsonField(parseJson(text ?? ''), 'variables') ?? {})) {
@@ -98,4 +98,4 @@ export async function findDowngradeBlockers(
 }
 
 const wasWritten = async (generated: string, { name, value }: IrreversibleSetting): Promise<boolean> =>
-  (await commitsChanging(generated, 'hosts', `-S${name} = ${value}`, 1)).length > 0;
+  (await commitsChangingPath(generated, 'hosts', `-S${name} = ${value}`, 1)).length > 0;

@@ -18,7 +18,7 @@ export const MAX_HISTORY_COMMITS = 20;
  * Returns the commits that have changed this path in the compiled folder, newest first.
  * @param how a filter option of `git log`
  */
-export async function commitsChanging(
+export async function commitsChangingPath(
   generated: string,
   path: string,
   how: string,
@@ -37,5 +37,5 @@ export async function commitsChanging(
 }
 
 /** Returns the text of cluster.json as of a commit; null if that commit has none. */
-export const clusterJsonAt = (generated: string, commit: string): Promise<string | null> =>
+export const readClusterJsonAtCommit = (generated: string, commit: string): Promise<string | null> =>
   gitOutput(generated, 'show', `${commit}:./${gitPathInGenerated(generated, 'cluster.json')}`);

@@ -3,7 +3,7 @@ import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/
 import { readClusterJson, readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
 import { hasNoNodes, isTool, nodeServicesOf } from '../../planner/world/placement.ts';
 import type { World } from '../../planner/world/world.ts';
-import { clusterJsonAt, commitsChanging } from './git-history.ts';
+import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';
 
 /**
  * Finds the hosts and services that were removed from cluster.yaml, as they were last compiled in git. Returns only
@@ -60,7 +60,7 @@ async function removedMonitoringHosts(
   const [last] = markers
     .filter(({ cluster, commit }) => cluster === desired.cluster && /^[0-9a-f]{40}$/.test(commit))
     .toSorted((a, b) => b.time.localeCompare(a.time));
-  const text = last === undefined ? null : await clusterJsonAt(generated, last.commit);
+  const text = last === undefined ? null : await readClusterJsonAtCommit(generated, last.commit);
   const before = text === null ? [] : (readClusterJson(text).cluster?.hosts ?? []);
   return before.filter(
     host =>
@@ -93,9 +93,9 @@ async function leavingHostAt(
 
 /** Yields the host as compiled at HEAD, then before each commit that removed one of its services, newest first. */
 async function* earlierVersionsOfHost(generated: string, address: string): AsyncGenerator<CompiledHost> {
-  const removals = await commitsChanging(generated, `${hostFolder(address)}/starrocks-*.env`, '--diff-filter=D');
+  const removals = await commitsChangingPath(generated, `${hostFolder(address)}/starrocks-*.env`, '--diff-filter=D');
   for (const commit of ['HEAD', ...removals.map(removal => `${removal}^`)]) {
-    const text = await clusterJsonAt(generated, commit);
+    const text = await readClusterJsonAtCommit(generated, commit);
     const host = text === null ? null : readCompiledHost(text, address);
     if (host !== null) yield host;
   }

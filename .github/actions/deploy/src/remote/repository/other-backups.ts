@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
-import type { Env } from '../github/client.ts';
+import type { ProcessEnvironment } from '../github/client.ts';
 import { secretValue } from './secrets.ts';
 
 /** The location and the keys of another cluster's backups. */
@@ -24,7 +24,11 @@ const LOCATION_PROPERTY = /^aws\.s3\.(endpoint|region|enable_ssl|enable_path_sty
  * @returns null if `from` is only the name of a backup
  * @throws DeployError E_INPUT, E_SECRET_MISSING
  */
-export function parseOtherClusterBackups(from: string, { backup }: ClusterJson, env: Env): OtherClusterBackups | null {
+export function parseOtherClusterBackups(
+  from: string,
+  { backup }: ClusterJson,
+  env: ProcessEnvironment,
+): OtherClusterBackups | null {
   if (!from.includes('/')) return null;
   const [, location, cluster, name = ''] =
     /^(s3:\/\/[^/]+.*?)\/([a-z0-9_-]+)(?:\/(\d{8}T\d{6}Z))?\/*$/.exec(from) ?? [];

@@ -1,7 +1,7 @@
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { DeployMarker } from '../../planner/world/world.ts';
-import { createGitHubClient, type Env, gitHubApiUrl } from '../github/client.ts';
+import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../github/client.ts';
 import { gitUrlRepository } from '../github/server.ts';
 
 /**
@@ -29,7 +29,11 @@ const git = async (folder: string, ...args: string[]): Promise<string | null> =>
  * Reads the runner's environment and git.
  * @param deployed files and folders that must be committed, so that the commit says what is deployed
  */
-export async function readProvenance(folder: string, env: Env, deployed: readonly string[] = []): Promise<Provenance> {
+export async function readProvenance(
+  folder: string,
+  env: ProcessEnvironment,
+  deployed: readonly string[] = [],
+): Promise<Provenance> {
   const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id, GITHUB_SERVER_URL: server, GITHUB_ACTOR: actor } = env;
   const commit = (await git(folder, 'rev-parse', 'HEAD')) ?? '';
   if (repository !== undefined && id !== undefined) {
@@ -49,7 +53,11 @@ export async function readProvenance(folder: string, env: Env, deployed: readonl
 }
 
 /** Returns the newest commit of main in the remote repository; null if it cannot be read. */
-export async function headOfMain(folder: string, env: Env, token: string | null): Promise<string | null> {
+export async function headOfMain(
+  folder: string,
+  env: ProcessEnvironment,
+  token: string | null,
+): Promise<string | null> {
   const { GITHUB_REPOSITORY: repository } = env;
   if (repository === undefined || token === null) {
     // Git must not prompt for a password here, so `true` answers in place of a person.

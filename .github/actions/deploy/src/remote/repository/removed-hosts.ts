@@ -1,7 +1,7 @@
 import { splitHostFilePath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
-import { clusterJsonAt, gitOutput, gitPathInGenerated, MAX_HISTORY_COMMITS } from './git-history.ts';
+import { gitOutput, gitPathInGenerated, MAX_HISTORY_COMMITS, readClusterJsonAtCommit } from './git-history.ts';
 
 /** How far back git is searched for removed machines. Nobody would switch on an older one without checking it first. */
 const MAX_REMOVAL_AGE = '90.days';
@@ -27,7 +27,7 @@ export async function findRemovedHosts(generated: string, { hosts }: ClusterJson
     if (line.startsWith('commit ')) commit = `${line.slice(7)}^`;
     const address = splitHostFilePath(/(?:^|\/)(hosts\/[^/]+\/docker-compose\.yml)$/.exec(line)?.[1] ?? '')?.address;
     if (address === undefined || found.has(address) || hosts.some(host => host.address === address)) continue;
-    const text = await clusterJsonAt(generated, commit);
+    const text = await readClusterJsonAtCommit(generated, commit);
     const host = text === null ? null : readCompiledHost(text, address);
     if (host !== null) found.set(address, host);
   }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { type ClusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
 import { DeployError } from '../../base/error.ts';
-import { visibleText } from '../../base/safe-text/visible.ts';
+import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 
 /**
  * Finds all clusters of a repository, and checks that GitHub and people can tell them apart.
@@ -61,7 +61,7 @@ export function checkClusterFolderName(folder: string): void {
   if (/^[a-z][a-z0-9-]{0,39}$/.test(folder) && !/(^|-)approval$/.test(folder)) return;
   throw new DeployError({
     code: 'E_CLUSTER_FOLDER',
-    message: `clusters/${visibleText(folder)} has a name that no cluster's folder can have.`,
+    message: `clusters/${escapeControlCharacters(folder)} has a name that no cluster's folder can have.`,
     hint: 'Use lower-case letters, digits and hyphens, begin with a letter, take at most 40 characters, and do not end with `approval`.',
   });
 }

@@ -4,7 +4,7 @@ import { DeployError } from '../../base/error.ts';
 import { VERBS, type Verb } from '../../base/verbs.ts';
 import { parseCompiledConf } from '../../planner/world/conf-values.ts';
 import { nodeServicesOf } from '../../planner/world/placement.ts';
-import type { Env } from '../github/client.ts';
+import type { ProcessEnvironment } from '../github/client.ts';
 import type { DesiredState } from './desired-state.ts';
 
 /** Returns a secret without the trailing line break that `echo` and editors add; '' if it is unset. */
@@ -28,7 +28,7 @@ const secretVariablesByUse = ({ hosts, registry_login, shared_data, backup }: Cl
 export function readServiceSecrets(
   cluster: ClusterJson,
   { mode, dryRun }: { readonly mode: Verb; readonly dryRun: boolean },
-  env: Env,
+  env: ProcessEnvironment,
 ): Readonly<Record<string, string>> {
   const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariablesByUse(cluster);
   const given = (name: string) => [name, secretValue(env[name])] as const;
@@ -63,7 +63,7 @@ const CAN_BE_MASKED = /^(?=.*[^a-z]).{8,}$/;
  * Returns the values to mask in reports and logs: the secrets in `env` that cluster.yaml names, and those in conf
  * files.
  */
-export function maskedValues(desired: DesiredState, env: Env): string[] {
+export function secretValuesToMask(desired: DesiredState, env: ProcessEnvironment): string[] {
   const { cluster } = desired;
   const names = new Set([cluster.password_env ?? [], ...Object.values(secretVariablesByUse(cluster))].flat());
   const values = [...names].map(name => secretValue(env[name])).filter(value => value !== '');

@@ -1,5 +1,5 @@
 import {
-  describeDefinitionChanges,
+  describeContainerDefinitionChanges,
   describeFileChanges,
   isKeyValueFile,
 } from '../../planner/world/describe-changes.ts';
@@ -8,7 +8,7 @@ import { containerAt, nodeKey, type World } from '../../planner/world/world.ts';
 import type { DesiredState } from './desired-state.ts';
 
 /** Returns lookups for the text of each file: as this deploy wants it, and as the machine has it now. */
-export function wantedAndCurrentTexts(
+export function wantedAndCurrentFileTexts(
   { files }: DesiredState,
   { hosts }: World,
 ): { readonly wanted: MachineFileReader; readonly now: MachineFileReader } {
@@ -27,7 +27,7 @@ export function settingsToChange(
 ): Pick<World, 'changed_settings' | 'changed_definitions' | 'live_changes' | 'memory_changes'> {
   const { cluster, digests: known = new Map() } = desired;
   const { hosts } = world;
-  const { wanted, now } = wantedAndCurrentTexts(desired, world);
+  const { wanted, now } = wantedAndCurrentFileTexts(desired, world);
   const changed = cluster.hosts.flatMap(({ address, files: declared }) =>
     declared.flatMap(({ path, service }) => {
       const [before, after] =
@@ -41,7 +41,7 @@ export function settingsToChange(
     containerAt(hosts, nodeKey(address, name))?.memory ?? 0;
   return {
     changed_settings: Object.fromEntries(changed),
-    changed_definitions: describeDefinitionChanges(cluster.hosts, { now, wanted }),
+    changed_definitions: describeContainerDefinitionChanges(cluster.hosts, { now, wanted }),
     live_changes: findLiveChanges(cluster, { wanted, now, known }, { hosts }),
     memory_changes: findMemoryChanges(cluster, { wanted, now, limitNow, known }, { hosts }),
   };

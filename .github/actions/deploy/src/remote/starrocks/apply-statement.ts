@@ -4,18 +4,18 @@ import { DeployError } from '../../base/error.ts';
 import { operationText } from '../../planner/world/operation.ts';
 import { renameHostSql } from '../../planner/world/rows.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
-import { IPV4_MAPPED_PREFIX, isBackendAt, sameSwitches } from '../../planner/world/world.ts';
-import { isStoredStatement, statementHandlerOf } from './by-sql.ts';
+import { areUpgradeSettingsEqual, IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/world.ts';
+import { changesClusterMetadata, statementHandlerOf } from './by-sql.ts';
 import type { SqlConnection } from './client.ts';
 import { type SqlAccess, type SqlLogin, withFeLogin } from './login.ts';
 import {
   checkSqlAddress,
   type NodeStatement,
   nodeStatementText,
+  setUpgradeSettingsStatements,
   sqlConflictError,
-  switchStatements,
 } from './node-statements.ts';
-import { readSwitches } from './read-settings.ts';
+import { readUpgradeSettings } from './read-settings.ts';
 import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from './retry.ts';
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './rows.ts';
 import { SqlFailure, type SqlFault } from './sql-failure.ts';
@@ -73,12 +73,12 @@ export async function handLeadershipOver(
 }
 
 async function sendStatement(sql: SqlConnection, access: SqlAccess, statement: PersistentStatement): Promise<void> {
-  if (isStoredStatement(statement)) return void (await statementHandlerOf(statement).send(sql, access, statement));
+  if (changesClusterMetadata(statement)) return void (await statementHandlerOf(statement).send(sql, access, statement));
   switch (statement.kind) {
     case 'setSwitches':
       // Ignore the error that StarRocks reports while one FE is down: it still changes the settings on the other FEs
       // (observed). The values are later read from each FE.
-      for (const text of switchStatements(statement.switches)) await queryIgnoring(sql, text, 'partly');
+      for (const text of setUpgradeSettingsStatements(statement.switches)) await queryIgnoring(sql, text, 'partly');
       return;
     case 'createImage':
       await sql.query('ALTER SYSTEM CREATE IMAGE');
@@ -112,12 +112,12 @@ async function isDone(
   statement: PersistentStatement,
   accepted: boolean,
 ): Promise<boolean> {
-  if (isStoredStatement(statement)) return statementHandlerOf(statement).isDone(session, access, statement);
+  if (changesClusterMetadata(statement)) return statementHandlerOf(statement).isDone(session, access, statement);
   const { sql } = session;
   switch (statement.kind) {
     case 'setSwitches':
       // The values of this FE say nothing about the others, so the statement is sent at least once.
-      return accepted && sameSwitches(await readSwitches(sql), statement.switches);
+      return accepted && areUpgradeSettingsEqual(await readUpgradeSettings(sql), statement.switches);
     case 'createImage':
       // No SHOW statement shows an image; the operation that needs its files waits for them.
       return accepted;

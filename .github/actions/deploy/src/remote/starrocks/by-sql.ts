@@ -17,7 +17,7 @@ import { readVolume, writeVolume } from './storage-volume.ts';
 type StoredStatement = Exclude<SqlEntryStatement, { readonly kind: 'setSettings' }>;
 
 /** The storage volume and the global variables that an observation reads besides the lists of FEs and BEs. */
-export interface DeclaredToRead extends Pick<SqlAccess, 'volume'> {
+export interface DeclaredSqlStateToRead extends Pick<SqlAccess, 'volume'> {
   /** Names of global variables. */
   readonly variables?: readonly string[];
 }
@@ -25,7 +25,7 @@ export interface DeclaredToRead extends Pick<SqlAccess, 'volume'> {
 /** Reads and applies one entry of planner/world/by-sql/table.ts. */
 interface StatementHandler<S> {
   /** Reads the current state from StarRocks. Absent if the login, SHOW FRONTENDS or SHOW BACKENDS already shows it. */
-  read?(session: SqlLogin, wanted: DeclaredToRead): Promise<Partial<ClusterRows>>;
+  read?(session: SqlLogin, wanted: DeclaredSqlStateToRead): Promise<Partial<ClusterRows>>;
   /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
   isDone(session: SqlLogin, access: SqlAccess, statement: S): boolean | Promise<boolean>;
   send(sql: SqlConnection, access: SqlAccess, statement: S): Promise<unknown>;
@@ -76,13 +76,16 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
   },
 };
 
-export const isStoredStatement = (statement: { readonly kind: string }): statement is StoredStatement =>
+export const changesClusterMetadata = (statement: { readonly kind: string }): statement is StoredStatement =>
   statement.kind in HANDLERS;
 
 export const statementHandlerOf = ({ kind }: StoredStatement): StatementHandler<StoredStatement> => HANDLERS[kind];
 
 /** Reads the state that is managed by SQL, such as global variables. Leaves out any part whose query fails. */
-export async function readDeclaredState(session: SqlLogin, wanted: DeclaredToRead): Promise<Partial<ClusterRows>> {
+export async function readSqlManagedState(
+  session: SqlLogin,
+  wanted: DeclaredSqlStateToRead,
+): Promise<Partial<ClusterRows>> {
   const found = {};
   for (const side of Object.values(HANDLERS)) {
     try {

@@ -9,7 +9,7 @@ import { ROOT_USER } from '../../planner/world/placement.ts';
 import { isVoter, leaderRow } from '../../planner/world/rows.ts';
 import { type ClusterRows, type Known, known, unknown } from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/closed-port.ts';
-import { type DeclaredToRead, readDeclaredState } from './by-sql.ts';
+import { type DeclaredSqlStateToRead, readSqlManagedState } from './by-sql.ts';
 import type { SqlConnection } from './client.ts';
 import { checkDeployRights } from './deploy-user.ts';
 import { httpGet } from './http-get.ts';
@@ -17,7 +17,7 @@ import { isPasswordError, logInToFe, type SqlAccess, type SqlAccount } from './l
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { parseTabletCounts, type TabletCounts } from './replicas.ts';
 import { parseFrontendRows } from './rows.ts';
-import { errorClause, SqlFailure } from './sql-failure.ts';
+import { errorMessageAsClause, SqlFailure } from './sql-failure.ts';
 import { parseMembersInUtc, SESSION_IN_UTC, withTabletReportTimes } from './time-zones.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */
@@ -29,7 +29,7 @@ export interface MachineRoute {
   readonly forward: (host: string, port: number) => Promise<Duplex>;
 }
 
-export interface NodeQueryOptions extends SqlAccount, DeclaredToRead {
+export interface NodeQueryOptions extends SqlAccount, DeclaredSqlStateToRead {
   /** Time limit for all requests to one node together, in milliseconds. */
   readonly timeoutMs: number;
 }
@@ -60,7 +60,7 @@ export async function observeCluster(
       reasons.push(`${fe.address}: none of its rows says LEADER`);
     } catch (error) {
       if (isPasswordError(error) || (error instanceof SqlFailure && error.fault === 'no-privilege')) refused ??= error;
-      reasons.push(`${fe.address}: ${errorClause(error)}`);
+      reasons.push(`${fe.address}: ${errorMessageAsClause(error)}`);
     }
   }
   // As a last resort, accept an answer that names no leader. StarRocks 3.3.0 to 3.3.3 never show the role LEADER,
@@ -158,7 +158,7 @@ export async function probeNode(
 }
 
 /** Returns the access to one FE for long work: the time limit holds for each statement, and not for all together. */
-export function sqlAccessTo({ address, forward }: MachineRoute, options: FeQueryOptions): SqlAccess {
+export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQueryOptions): SqlAccess {
   const { query_port, user, password, timeoutMs, volume } = options;
   const connect = () =>
     forward(address, query_port).catch(error => {
@@ -188,7 +188,7 @@ export const queryFeOrUnknown = <T>(
   ask: MachineRoute,
   options: FeQueryOptions,
   work: (sql: SqlConnection) => Promise<T>,
-): Promise<Known<T>> => withFeConnection(ask, options, work).then(known, error => unknown(errorClause(error)));
+): Promise<Known<T>> => withFeConnection(ask, options, work).then(known, error => unknown(errorMessageAsClause(error)));
 
 /** The SSH connection itself failed, so the state of the node is unknown. */
 class SshRouteError extends Error {}
@@ -208,7 +208,7 @@ export async function withNodeStreams<T>(
     const stream = await forward(address, port).catch(error => {
       throw isPortClosed(error)
         ? new SqlFailure('closed', `${hostPort(address, port)} is closed`)
-        : new SshRouteError(errorClause(error));
+        : new SshRouteError(errorMessageAsClause(error));
     });
     // Without this handler, a stream that breaks while it is not read would end the process.
     stream.on('error', () => undefined);
@@ -252,7 +252,7 @@ async function readClusterRows(
     ...totals,
     root_open,
     user_missing,
-    ...(await readDeclaredState(session, options)),
+    ...(await readSqlManagedState(session, options)),
   };
 }
 

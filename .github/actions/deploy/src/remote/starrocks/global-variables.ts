@@ -1,5 +1,5 @@
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
-import { VARIABLES_SET_AT_FOUNDING } from '#compiler/releases/known-settings.ts';
+import { VARIABLES_SET_BY_NEW_CLUSTER } from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../../base/error.ts';
 import { type SetVariablesStatement, variableHasValue } from '../../planner/world/by-sql/variables.ts';
 import type { GlobalVariable } from '../../planner/world/world.ts';
@@ -29,7 +29,7 @@ export function parseGlobalVariables(
   const defaults = new Map(session.map(row => [row['Variable_name'], row]));
   return new Map(
     global.map(({ Variable_name: name = '', Value: value = '' }) => {
-      const founded = VARIABLES_SET_AT_FOUNDING.get(name);
+      const founded = VARIABLES_SET_BY_NEW_CLUSTER.get(name);
       const isDefault = founded === undefined ? isVariableDefault(defaults.get(name) ?? {}, value) : value === founded;
       return [name.toLowerCase(), { value, isDefault }];
     }),
@@ -43,7 +43,7 @@ export async function readGlobalVariables(sql: SqlConnection): Promise<ReadonlyM
 
 /** @param value null for the default */
 export function setGlobalStatement(name: string, value: string | null): string {
-  const wanted = value ?? VARIABLES_SET_AT_FOUNDING.get(name);
+  const wanted = value ?? VARIABLES_SET_BY_NEW_CLUSTER.get(name);
   return `SET GLOBAL ${sqlName(name)} = ${wanted === undefined ? 'DEFAULT' : sqlLiteral(wanted)}`;
 }
 

@@ -6,7 +6,7 @@ import { connectSql, type InteractiveSqlConnection, type StatementResult } from 
 import { type MachineRoute, observeCluster } from './cluster-state.ts';
 import type { SqlAccount } from './login.ts';
 import { connectToAny, RETRY_AGAIN, withRetries } from './retry.ts';
-import { errorClause, isTransientFailure, SqlFailure } from './sql-failure.ts';
+import { errorMessageAsClause, isTransientFailure, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
 /** The FEs of a cluster, and how a command in a terminal reaches their machines. */
@@ -145,7 +145,7 @@ export class LeaderSession {
       return { ask, sql: await this.#logIn(ask) };
     } catch (error) {
       if (!(error instanceof DeployError) || (error instanceof SqlFailure && !isTransientFailure(error))) throw error;
-      return errorClause(error);
+      return errorMessageAsClause(error);
     }
   }
 

@@ -38,12 +38,22 @@ import {
   probeNode,
   queryFeOrNull,
   queryFeOrUnknown,
-  sqlAccessTo,
+  sqlAccessToFe,
 } from './cluster-state.ts';
-import { applyLiveSettings, applySettingsOnTrial, applySettingsToOneFe, type NodeHealth } from './live-settings.ts';
+import {
+  applyLiveSettings,
+  applySettingsToOneFe,
+  applySettingsWithRollback,
+  type NodeHealth,
+} from './live-settings.ts';
 import type { SqlAccess, SqlAccount } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { observeBeSettings, readMutableBeSettings, readMutableFeSettings, readSwitches } from './read-settings.ts';
+import {
+  observeBeSettings,
+  readMutableBeSettings,
+  readMutableFeSettings,
+  readUpgradeSettings,
+} from './read-settings.ts';
 import { connectToAny } from './retry.ts';
 import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
 import { LoadWaiter, type OperationWatcher, readOpenLoads } from './running-loads.ts';
@@ -51,10 +61,10 @@ import { checkStorage } from './storage-check.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 import type { LowReplicaTables } from './survey-types.ts';
 import {
+  countTabletsAtRiskByBe,
   findLowReplicasByDefinition,
   findLowReplicasByPartition,
-  observeScarceTablets,
-  observeWideTables,
+  findTablesWithTooManyReplicas,
 } from './table-replicas.ts';
 import { readCloneError, readUnhealthyTablets } from './unhealthy-tablets.ts';
 
@@ -164,12 +174,12 @@ export class LiveCluster {
       const isLost = machineAt(machines, be.host)?.be[be.name]?.lost !== undefined;
       return isLost ? backends.filter(row => isBackendAt(row, be)).map(({ id }) => id) : [];
     });
-    const scarce = lacking.length > 0 && { scarce_without: await observeScarceTablets(ask, lacking, this.#options) };
+    const scarce = lacking.length > 0 && { scarce_without: await countTabletsAtRiskByBe(ask, lacking, this.#options) };
     const stay = declared.filter(({ index }) => index !== 'cn');
     const leaves = backends.some(
       row => row.computes !== true && !row.system_decommissioned && !stay.some(be => isBackendAt(row, be)),
     );
-    if (leaves) this.#wide ??= await observeWideTables(ask, stay.length, this.#options);
+    if (leaves) this.#wide ??= await findTablesWithTooManyReplicas(ask, stay.length, this.#options);
     const wide = leaves && this.#wide !== null && { wide_tables: this.#wide };
     const drains = backends.some(row => row.system_decommissioned && row.tablet_num > 0);
     const clone_error = drains ? await this.cloneError(ask.address) : null;
@@ -246,7 +256,7 @@ export class LiveCluster {
     if (!changing) return {};
     const asks = this.frontends().filter(({ address }) => this.#mayAnswer(machines, address, 'starrocks-fe'));
     const found = await Promise.all(
-      asks.map(async ask => [ask.address, await queryFeOrNull(ask, this.#options, readSwitches)] as const),
+      asks.map(async ask => [ask.address, await queryFeOrNull(ask, this.#options, readUpgradeSettings)] as const),
     );
     return Object.fromEntries(found.flatMap(([address, value]) => (value === null ? [] : [[address, value]])));
   }
@@ -375,16 +385,16 @@ export class LiveCluster {
     const asks = this.frontends();
     const ask = asks.find(({ address }) => address === asked) ?? (isOfFe ? undefined : asks[0]);
     if (ask === undefined) throw noFeError();
-    const sql = sqlAccessTo(ask, this.#options);
+    const sql = sqlAccessToFe(ask, this.#options);
     const told = <S extends SqlStatement>(one: S): S => (rows.known ? withRegisteredAddress(one, rows.value) : one);
     if (statement.kind === 'transferLeader') await handLeadershipOver(sql, told(statement));
     else if (statement.kind !== 'setSettings') await applyStatement(sql, told(statement));
     else if (statement.trial !== true) await applyLiveSettings(sql, told(statement));
     else {
       const { fe_ready, be_ready } = this.#desired.timeouts;
-      await applySettingsOnTrial(told(statement), {
+      await applySettingsWithRollback(told(statement), {
         access: isOfFe ? { ...sql, setAlone: values => applySettingsToOneFe(ask, values, this.#options) } : sql,
-        otherFes: isOfFe ? asks.filter(one => one !== ask).map(one => sqlAccessTo(one, this.#options)) : [],
+        otherFes: isOfFe ? asks.filter(one => one !== ask).map(one => sqlAccessToFe(one, this.#options)) : [],
         look: () => this.#healthOf(statement, rows),
         patience: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
         progress: watcher?.told,

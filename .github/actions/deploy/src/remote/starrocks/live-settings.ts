@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import type { SetSettingsStatement } from '../../planner/world/by-sql/settings.ts';
-import { type ClusterNode, rowStartTime } from '../../planner/world/cluster-view.ts';
+import { type ClusterNode, reportedStartTime } from '../../planner/world/cluster-view.ts';
 import { matchesShownValue, toConfSyntax } from '../../planner/world/conf-values.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { isBackendAt } from '../../planner/world/world.ts';
@@ -188,7 +188,7 @@ export async function applySettingsToOneFe(
 
 export type NodeHealth = Pick<ClusterNode, 'row' | 'answers'>;
 
-export interface SettingsTrial {
+export interface SettingsHealthWatch {
   readonly access: SettingAccess;
   /** The other FEs, which get the values too if these are sent to an FE by SQL. */
   readonly otherFes: readonly SqlAccess[];
@@ -208,7 +208,10 @@ const NO_RETRY: RetryPolicy = { limitMs: 0, pauseMs: 0 };
  * the old values. The conf file still has these, so a node that crashes restarts with them.
  * @throws DeployError E_SETTING_HARMS, or that of `applyLiveSettings`
  */
-export async function applySettingsOnTrial(statement: SetSettingsStatement, trial: SettingsTrial): Promise<void> {
+export async function applySettingsWithRollback(
+  statement: SetSettingsStatement,
+  trial: SettingsHealthWatch,
+): Promise<void> {
   const first = await trial.look();
   const given: AppliedSettings = { before: {}, bySql: false };
   const isGiven = await applyOnce(statement, trial, given);
@@ -231,7 +234,7 @@ export async function applySettingsOnTrial(statement: SetSettingsStatement, tria
  */
 async function applyOnce(
   statement: SetSettingsStatement,
-  { access }: SettingsTrial,
+  { access }: SettingsHealthWatch,
   given: AppliedSettings,
 ): Promise<boolean> {
   try {
@@ -244,7 +247,7 @@ async function applyOnce(
 }
 
 /** Polls the node until the time limit. The timer does not keep a cancelled run alive. */
-async function* pollHealth({ look, patience }: SettingsTrial): AsyncGenerator<NodeHealth> {
+async function* pollHealth({ look, patience }: SettingsHealthWatch): AsyncGenerator<NodeHealth> {
   const end = performance.now() + patience.limitMs;
   do {
     yield await look();
@@ -253,15 +256,15 @@ async function* pollHealth({ look, patience }: SettingsTrial): AsyncGenerator<No
 }
 
 /** Returns a phrase such as `stopped answering`; null if the node has stayed healthy. */
-async function watchForHarm(first: NodeHealth, trial: SettingsTrial): Promise<string | null> {
+async function watchForHarm(first: NodeHealth, trial: SettingsHealthWatch): Promise<string | null> {
   const heard = new Set<string | null>();
-  let started = first.row && rowStartTime(first.row);
+  let started = first.row && reportedStartTime(first.row);
   for await (const { row, answers } of pollHealth(trial)) {
     if (answers === false) return 'stopped answering';
     if (row === null) continue;
     if (!row.alive) return 'missed its heartbeats';
-    started ??= rowStartTime(row);
-    if (rowStartTime(row) !== started) return 'ended and started again';
+    started ??= reportedStartTime(row);
+    if (reportedStartTime(row) !== started) return 'ended and started again';
     if (answers !== true) continue;
     // Do not count the first heartbeat that is seen, because it may date from before the settings changed.
     if (heard.add(row.last_heartbeat).size > HEARTBEATS) return null;
@@ -271,7 +274,7 @@ async function watchForHarm(first: NodeHealth, trial: SettingsTrial): Promise<st
 }
 
 /** Returns whether the node works with its old values again. */
-async function restoreOldValues(back: SetSettingsStatement, trial: SettingsTrial): Promise<boolean> {
+async function restoreOldValues(back: SetSettingsStatement, trial: SettingsHealthWatch): Promise<boolean> {
   const heard = new Set<string | null>();
   let hasOldValues = false;
   for await (const { row, answers } of pollHealth(trial)) {

@@ -2,7 +2,7 @@ import { hostPort } from '#compiler/contract/address.ts';
 import { isMachineAddress } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
-import { UPGRADE_SWITCHES, type UpgradeSwitches } from '../../planner/world/world.ts';
+import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/world.ts';
 
 /** Statements about one node. */
 export type NodeStatement = Exclude<
@@ -37,8 +37,8 @@ function quotedNode({ host, port }: NodeStatement): string {
  * setting, because StarRocks takes only one at a time.
  * @throws DeployError E_SQL_VALUE for a value that is not a number, true or false
  */
-export const switchStatements = (switches: UpgradeSwitches): string[] =>
-  UPGRADE_SWITCHES.map(key => {
+export const setUpgradeSettingsStatements = (switches: UpgradeSettings): string[] =>
+  UPGRADE_SETTING_NAMES.map(key => {
     const value = switches[key];
     if (!/^(?:\d{1,9}|true|false)$/.test(value)) refuseValue('a number, true or false', value);
     return `ADMIN SET FRONTEND CONFIG ("${key}" = "${value}")`;

@@ -1,7 +1,7 @@
 import { DeployError } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { RunningSetting } from '../../planner/world/setting-drift.ts';
-import { UPGRADE_SWITCHES, type UpgradeSwitches } from '../../planner/world/world.ts';
+import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/world.ts';
 import type { SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, queryFeOrNull } from './cluster-state.ts';
 import { UNSUPPORTED_RELEASE_HINT } from './rows.ts';
@@ -82,11 +82,11 @@ export async function observeBeSettings(
  * Reads the settings that an upgrade changes temporarily, such as tablet balancing. Each FE has its own values.
  * @throws DeployError E_SQL_COLUMNS if a value is missing
  */
-export async function readSwitches(sql: SqlConnection): Promise<UpgradeSwitches> {
+export async function readUpgradeSettings(sql: SqlConnection): Promise<UpgradeSettings> {
   const like = async (name: string) => sql.query(`ADMIN SHOW FRONTEND CONFIG LIKE '${name}'`);
   const rows = [...(await like('tablet_sched%')), ...(await like('metadata_ignore_unknown_operation_type'))];
   const values = new Map(rows.map(row => [row['Key'], row['Value']]));
-  const found = UPGRADE_SWITCHES.map(key => {
+  const found = UPGRADE_SETTING_NAMES.map(key => {
     const value = values.get(key);
     if (value === undefined) {
       throw new DeployError({
@@ -97,5 +97,5 @@ export async function readSwitches(sql: SqlConnection): Promise<UpgradeSwitches>
     }
     return [key, value] as const;
   });
-  return Object.fromEntries(found) as UpgradeSwitches;
+  return Object.fromEntries(found) as UpgradeSettings;
 }

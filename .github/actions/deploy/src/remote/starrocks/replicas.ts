@@ -37,11 +37,12 @@ export const parseDataTables = (database: string, databaseId: string, rows: read
 
 export const quotedTableName = ({ database, table }: DataTable): string => sqlName(database, table);
 
-export const partitionsStatement = ({ path }: Pick<DataTable, 'path'>): string => `SHOW PROC '/dbs/${path}/partitions'`;
+export const showPartitionsStatement = ({ path }: Pick<DataTable, 'path'>): string =>
+  `SHOW PROC '/dbs/${path}/partitions'`;
 
 /**
  * Returns the names of a table's partitions by the number of replicas that they should have.
- * @param rows of `partitionsStatement`
+ * @param rows of `showPartitionsStatement`
  */
 export function partitionsByReplicas(rows: readonly SqlRow[]): ReadonlyMap<number, ReadonlySet<string>> {
   const found = new Map<number, Set<string>>();
@@ -56,9 +57,9 @@ export function partitionsByReplicas(rows: readonly SqlRow[]): ReadonlyMap<numbe
 
 /**
  * Describes a table by the partition with the most replicas.
- * @param rows of `partitionsStatement`
+ * @param rows of `showPartitionsStatement`
  */
-export const widestPartitionOf = (table: DataTable, rows: readonly SqlRow[]): HighReplicaTable => ({
+export const highestReplicaCountOf = (table: DataTable, rows: readonly SqlRow[]): HighReplicaTable => ({
   database: table.database,
   table: table.table,
   replicas: Math.max(0, ...partitionsByReplicas(rows).keys()),
@@ -70,7 +71,7 @@ export const widestPartitionOf = (table: DataTable, rows: readonly SqlRow[]): Hi
  * without the last two columns (MetadataViewer.java).
  * @param partitions null for all
  */
-export const replicasStatement = (table: DataTable, partitions: ReadonlySet<string> | null): string =>
+export const showReplicaStatusStatement = (table: DataTable, partitions: ReadonlySet<string> | null): string =>
   `ADMIN SHOW REPLICA STATUS FROM ${quotedTableName(table)}${partitions === null ? '' : ` PARTITION (${[...partitions].map(name => sqlName(name)).join(', ')})`} WHERE STATUS != "MISSING"`;
 
 /**
@@ -78,7 +79,7 @@ export const replicasStatement = (table: DataTable, partitions: ReadonlySet<stri
  * @param rows every replica that exists
  * @param wanted how many replicas each of these tablets should have
  */
-export function countScarceTablets(backendId: string, rows: readonly SqlRow[], wanted: number): number {
+export function countTabletsAtRiskWithoutBe(backendId: string, rows: readonly SqlRow[], wanted: number): number {
   const tablets = new Map<string, { here: boolean; healthy: number }>();
   for (const { TabletId: id = '', BackendId: be, Status: status } of rows) {
     const tablet = tablets.get(id) ?? { here: false, healthy: 0 };

@@ -4,7 +4,7 @@ export interface TypedStatement {
   readonly vertical: boolean;
 }
 
-export interface SplitInput {
+export interface SplitSqlResult {
   readonly statements: readonly TypedStatement[];
   /** The text after the last complete statement. */
   readonly rest: string;
@@ -36,7 +36,7 @@ const PART = new RegExp(
  * Splits what a person has typed into statements. StarRocks knows no `#` comments, so they are left out, as `mysql`
  * does.
  */
-export function splitStatements(text: string): SplitInput {
+export function splitStatements(text: string): SplitSqlResult {
   const statements: TypedStatement[] = [];
   let begin = 0;
   /** The statement up to its last `#` comment, and where it goes on. */

@@ -118,11 +118,11 @@ export function noRowsIfGone(error: unknown): never[] {
 }
 
 /** Returns the message of any error without its full stop, as part of a sentence. */
-export const errorClause = (error: unknown): string =>
+export const errorMessageAsClause = (error: unknown): string =>
   (error instanceof Error ? error.message : String(error)).trim().replace(/\.$/, '');
 
-/** Returns the first line of `errorClause`, for a report that has one line for each failure. */
-export const errorHeadline = (error: unknown): string => errorClause(error).replace(/\.?\s*[\r\n].*/s, '');
+/** Returns the first line of `errorMessageAsClause`, for a report that has one line for each failure. */
+export const errorHeadline = (error: unknown): string => errorMessageAsClause(error).replace(/\.?\s*[\r\n].*/s, '');
 
 /** Returns only StarRocks' own words of a message, on one line and without the one or two full stops at their end. */
 export const starrocksMessageClause = (message: string): string =>

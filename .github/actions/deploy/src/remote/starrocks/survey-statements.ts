@@ -29,7 +29,7 @@ export function groupByReplicas(
 }
 
 /** Asks whether the user has the role root or db_admin. Only these are sure to see every table and storage volume. */
-export const SEES_EVERYTHING_SQL = "SELECT is_role_in_session('root'), is_role_in_session('db_admin')";
+export const HAS_ADMIN_ROLE_SQL = "SELECT is_role_in_session('root'), is_role_in_session('db_admin')";
 
 /** BEs have about a thousand settings each, so only changed ones are read. */
 export const changedBeSettingsStatement = (limit: number): string =>
@@ -63,7 +63,8 @@ function isDefaultValue(value: string, written: string): boolean {
 const HOME = '${STARROCKS_HOME}';
 
 /** Returns the statement that lists a BE's disks. Only the id's digits are used, which prevents SQL injection. */
-export const disksStatement = (backendId: string): string => `SHOW PROC '/backends/${backendId.replace(/\D/g, '')}'`;
+export const showBackendDisksStatement = (backendId: string): string =>
+  `SHOW PROC '/backends/${backendId.replace(/\D/g, '')}'`;
 
 export const parseStorageDisks = (rows: readonly SqlRow[]): StorageDisk[] =>
   rows.map(row => ({

@@ -20,7 +20,7 @@ import { SqlSession } from './sql-session.ts';
 import {
   changedBeSettingsStatement,
   describeVolumeStatement,
-  disksStatement,
+  HAS_ADMIN_ROLE_SQL,
   lowReplicaTablesStatement,
   parseChangedBeSettings,
   parseFeAliases,
@@ -28,8 +28,8 @@ import {
   parseLowReplicaTables,
   parseStorageDisks,
   parseStorageVolume,
-  SEES_EVERYTHING_SQL,
   SHOW_FE_SETTINGS,
+  showBackendDisksStatement,
 } from './survey-statements.ts';
 import type {
   ClusterSurvey,
@@ -164,7 +164,7 @@ async function readTabletHealth(
 
 async function seesEverything(reader: SurveyReader, { user }: SurveyAccess): Promise<boolean> {
   if (user === ROOT_USER) return true;
-  const answer = await reader.ask(SEES_EVERYTHING_SQL);
+  const answer = await reader.ask(HAS_ADMIN_ROLE_SQL);
   return answer.known && sessionHasRole(answer.value);
 }
 
@@ -211,7 +211,7 @@ async function readDisks(
   for (const [at, { id }] of fullest.entries())
     found[id] =
       at < limits.backends
-        ? mapKnown(await reader.ask(disksStatement(id)), parseStorageDisks)
+        ? mapKnown(await reader.ask(showBackendDisksStatement(id)), parseStorageDisks)
         : unknown(`only the ${limits.backends} fullest BEs were asked`);
   return found;
 }

@@ -7,25 +7,25 @@ import { type FeQueryOptions, type MachineRoute, withFeConnection, withNodeStrea
 import { logInToFe, type SqlAccess } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import {
-  countScarceTablets,
+  countTabletsAtRiskWithoutBe,
   type DataTable,
+  highestReplicaCountOf,
   parseDataTables,
   partitionsByReplicas,
-  partitionsStatement,
-  replicasStatement,
   SHOW_PROC_DBS,
   STATISTICS_DATABASE,
+  showPartitionsStatement,
+  showReplicaStatusStatement,
   showTablesStatement,
-  widestPartitionOf,
 } from './replicas.ts';
 import { sessionHasRole } from './rows.ts';
 import { SqlFailure, starrocksMessageClause } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 import {
   groupByReplicas,
+  HAS_ADMIN_ROLE_SQL,
   lowReplicaTablesStatement,
   parseLowReplicaTables,
-  SEES_EVERYTHING_SQL,
 } from './survey-statements.ts';
 import type { LowReplicaTables, SurveyAccess, SurveyLimits } from './survey-types.ts';
 
@@ -138,7 +138,7 @@ async function fewestReplicas(
   sql: SqlConnection,
   table: DataTable,
 ): Promise<readonly [name: string, replicas: number]> {
-  const counts = partitionsByReplicas(await sql.query(partitionsStatement(table))).keys();
+  const counts = partitionsByReplicas(await sql.query(showPartitionsStatement(table))).keys();
   return [`${table.database}.${table.table}`, Math.min(...counts)];
 }
 
@@ -176,7 +176,7 @@ export async function findLowReplicasByDefinition(
 ): Promise<Known<LowReplicaTables>> {
   try {
     return await withFeConnection(ask, options, async sql => {
-      if (options.user !== ROOT_USER && !sessionHasRole(await sql.query(SEES_EVERYTHING_SQL)))
+      if (options.user !== ROOT_USER && !sessionHasRole(await sql.query(HAS_ADMIN_ROLE_SQL)))
         return unknown(`${options.user} may not list all tables`);
       return known(
         parseLowReplicaTables(await sql.query(lowReplicaTablesStatement(MAX_LISTED_TABLES)), MAX_LISTED_TABLES),
@@ -192,7 +192,7 @@ export async function findLowReplicasByDefinition(
  * @param backends how many BEs stay
  * @returns null if the FE does not answer everything within the limit
  */
-export async function observeWideTables(
+export async function findTablesWithTooManyReplicas(
   ask: MachineRoute,
   backends: number,
   options: FeQueryOptions,
@@ -200,7 +200,7 @@ export async function observeWideTables(
   // StarRocks lowers the replicas of its own tables itself.
   const isOfUser = ({ database }: DataTable) => database !== STATISTICS_DATABASE;
   const all = await queryTablesOnLeader(ask, options, isOfUser, async (sql, table) =>
-    widestPartitionOf(table, await sql.query(partitionsStatement(table))),
+    highestReplicaCountOf(table, await sql.query(showPartitionsStatement(table))),
   );
   const name = ({ database, table }: HighReplicaTable): string => `${database}.${table}`;
   return all?.filter(({ replicas }) => replicas > backends).sort((a, b) => (name(a) < name(b) ? -1 : 1)) ?? null;
@@ -214,7 +214,7 @@ type CountsByBackend = Readonly<Record<string, number>>;
  * @param ids BackendIds
  * @returns counts by BackendId; {} if the FE does not answer everything within the limit
  */
-export async function observeScarceTablets(
+export async function countTabletsAtRiskByBe(
   ask: MachineRoute,
   ids: readonly string[],
   options: FeQueryOptions,
@@ -235,11 +235,11 @@ async function countScarceInTable(
   table: DataTable,
   ids: readonly string[],
 ): Promise<CountsByBackend> {
-  const groups = partitionsByReplicas(await sql.query(partitionsStatement(table)));
+  const groups = partitionsByReplicas(await sql.query(showPartitionsStatement(table)));
   const counts = new Map(ids.map(id => [id, 0]));
   for (const [wanted, partitions] of groups) {
-    const rows = await sql.query(replicasStatement(table, groups.size === 1 ? null : partitions));
-    for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + countScarceTablets(id, rows, wanted));
+    const rows = await sql.query(showReplicaStatusStatement(table, groups.size === 1 ? null : partitions));
+    for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + countTabletsAtRiskWithoutBe(id, rows, wanted));
   }
   return Object.fromEntries(counts);
 }

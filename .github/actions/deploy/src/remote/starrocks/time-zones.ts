@@ -1,4 +1,4 @@
-import { parseRowTime } from '../../planner/world/liveness.ts';
+import { parseStarRocksTime } from '../../planner/world/liveness.ts';
 import type { BackendRow } from '../../planner/world/world.ts';
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows, type SqlRow } from './rows.ts';
 
@@ -20,7 +20,7 @@ const OLDEST_MS = 10 * 60_000;
 export function zoneOffsetOf(rows: readonly SqlRow[], now: number): number | null {
   const beats = rows
     .map(row => Object.fromEntries(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value])))
-    .map(row => (row['alive']?.toLowerCase() === 'true' ? parseRowTime(row['lastheartbeat'] ?? '') : Number.NaN))
+    .map(row => (row['alive']?.toLowerCase() === 'true' ? parseStarRocksTime(row['lastheartbeat'] ?? '') : Number.NaN))
     .filter(beat => !Number.isNaN(beat));
   if (beats.length === 0) return null;
   return Math.floor((Math.max(...beats) - now + OLDEST_MS) / QUARTER_MS) * QUARTER_MS;
@@ -31,7 +31,7 @@ export const rowsInUtc = (rows: readonly SqlRow[], zone: number): SqlRow[] =>
   rows.map(row =>
     Object.fromEntries(
       Object.entries(row).map(([name, value]) => {
-        const time = /^(?:LastHeartbeat|(?:Last)?StartTime)$/i.test(name) ? parseRowTime(value) : Number.NaN;
+        const time = /^(?:LastHeartbeat|(?:Last)?StartTime)$/i.test(name) ? parseStarRocksTime(value) : Number.NaN;
         return [name, Number.isNaN(time) ? value : formatTime(time - zone)];
       }),
     ),

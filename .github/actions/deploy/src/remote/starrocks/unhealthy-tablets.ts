@@ -2,7 +2,7 @@ import { groupBy } from '../../base/group-by.ts';
 import type { UnhealthyTablet } from '../../planner/world/unhealthy-tablets.ts';
 import type { SqlConnection } from './client.ts';
 import { sqlName } from './quoting.ts';
-import { type DataTable, digitsOnly, partitionsStatement, STATISTICS_DATABASE } from './replicas.ts';
+import { type DataTable, digitsOnly, STATISTICS_DATABASE, showPartitionsStatement } from './replicas.ts';
 import { RowColumns, type SqlRow } from './rows.ts';
 import { noRowsIfGone, SqlFailure } from './sql-failure.ts';
 
@@ -53,7 +53,7 @@ export const badReplicasStatement = ({ database, table }: Pick<DataTable, 'datab
   `ADMIN SHOW REPLICA STATUS FROM ${sqlName(database, table)} WHERE STATUS = "BAD"`;
 
 async function readTable(sql: SqlConnection, table: Omit<DataTable, 'materialized'>): Promise<TableRows> {
-  const partitions = await sql.query(partitionsStatement(table));
+  const partitions = await sql.query(showPartitionsStatement(table));
   // StarRocks also says of a materialized view that it does not exist.
   const bad = await sql.query(badReplicasStatement(table)).catch(noRowsIfGone);
   return { partitions, bad: new Set(bad.map(row => row['ReplicaId'])) };

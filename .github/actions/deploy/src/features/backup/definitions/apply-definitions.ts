@@ -16,10 +16,10 @@ import {
 } from './accounts.ts';
 import {
   type ClusterDefinitions,
-  collectingRefusals,
-  readNameOnlyObjects,
-  type UnreadDefinition,
-  unreadDefinitionText,
+  readUnrestorableObjects,
+  sqlRefusalCollector,
+  type UnreadableDefinition,
+  unreadableDefinitionText,
 } from './definitions.ts';
 import { userIdentitySql } from './grants.ts';
 import { readResourceGroups, resourceGroupChanges } from './resource-groups.ts';
@@ -101,8 +101,8 @@ export async function applyDefinitions(
   doing: (what: string) => void,
 ): Promise<string[]> {
   const { sql } = into;
-  const untold: UnreadDefinition[] = [];
-  const attempt = collectingRefusals(untold);
+  const untold: UnreadableDefinition[] = [];
+  const attempt = sqlRefusalCollector(untold);
   const before = await attempt({ what: 'users' }, wanted.accounts, () => presentAccounts(wanted, sql));
   const undone: string[] = [];
   for (const [kind, lacking] of Object.entries(KINDS)) {
@@ -153,13 +153,13 @@ function fewerReplicas({ tables }: ClusterDefinitions, backends: number): string
 
 async function manualStepNotes(wanted: ClusterDefinitions, sql: Queryable): Promise<string[]> {
   const { accounts, habits, databases, views, loads, notKept, untold } = wanted;
-  const there = notKept.length === 0 ? [] : await readNameOnlyObjects(sql, databases, collectingRefusals([]));
+  const there = notKept.length === 0 ? [] : await readUnrestorableObjects(sql, databases, sqlRefusalCollector([]));
   const gone = notKept.filter(({ what }) => !there.some(one => one.what === what));
   const inactive = accounts.users.filter(user =>
     habits.some(one => one.defaultRoles === null && userIdentitySql(one.user) === userIdentitySql(user)),
   );
   return [
-    ...untold.map(unreadDefinitionText),
+    ...untold.map(unreadableDefinitionText),
     ...inactive.map(
       user =>
         `The backup does not know the default roles of ${userIdentitySql(user)}, so it gave none. To put all in force: ${defaultRolesStatement(user, user.roles)};`,

@@ -6,7 +6,7 @@ import {
   showTablesStatement,
 } from '../../../remote/starrocks/replicas.ts';
 import type { ClusterSql } from '../starrocks/cluster-sql.ts';
-import { isProofDatabase } from '../starrocks/proof-database.ts';
+import { isTestRestoreDatabase } from '../starrocks/proof-database.ts';
 import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
 import { type Grant, isGrantOnTable } from './grants.ts';
 import { groupLimitedToDatabases, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
@@ -29,15 +29,16 @@ export interface ClusterDefinitions {
   readonly views: readonly ViewDefinition[];
   readonly loads: readonly RoutineLoad[];
   readonly notKept: readonly NameOnlyObject[];
-  readonly untold: readonly UnreadDefinition[];
+  readonly untold: readonly UnreadableDefinition[];
 }
 
 /** A definition that StarRocks refused to show. */
-export interface UnreadDefinition extends NameOnlyObject {
+export interface UnreadableDefinition extends NameOnlyObject {
   readonly why: string;
 }
 
-export const unreadDefinitionText = ({ what, why }: UnreadDefinition): string => `The backup has no ${what}: ${why}.`;
+export const unreadableDefinitionText = ({ what, why }: UnreadableDefinition): string =>
+  `The backup has no ${what}: ${why}.`;
 
 /** Runs `read`. If StarRocks refuses, returns `otherwise`, so that the caller can continue. */
 type Attempt = <T>(about: NameOnlyObject, otherwise: T, read: () => Promise<T>) => Promise<T>;
@@ -46,8 +47,8 @@ type Attempt = <T>(about: NameOnlyObject, otherwise: T, read: () => Promise<T>) 
  * Returns a function that runs a read and, if StarRocks refuses it, records the refusal instead of throwing.
  * @param untold the list to which refusals are appended
  */
-export const collectingRefusals =
-  (untold: UnreadDefinition[]): Attempt =>
+export const sqlRefusalCollector =
+  (untold: UnreadableDefinition[]): Attempt =>
   (about, otherwise, read) =>
     read().catch(error => {
       if (!isSqlRefusal(error)) throw error;
@@ -62,8 +63,8 @@ export const collectingRefusals =
  * times, so nothing else may use it meanwhile.
  */
 export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>): Promise<ClusterDefinitions> {
-  const untold: UnreadDefinition[] = [];
-  const attempt = collectingRefusals(untold);
+  const untold: UnreadableDefinition[] = [];
+  const attempt = sqlRefusalCollector(untold);
   const accounts = await attempt({ what: 'users, roles and grants' }, NO_ACCOUNTS, () => readAccounts(sql));
   const habits = await attempt({ what: 'properties of users' }, [], () => readLoginSettings(sql, accounts.users));
   const groups = await attempt({ what: 'resource groups' }, [], () => readResourceGroups(sql));
@@ -71,7 +72,7 @@ export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>):
     changedVariables(sql, await readVariables(sql)),
   );
   const { databases, tables, views } = await readObjects(sql, attempt);
-  const notKept = await readNameOnlyObjects(sql, databases, attempt);
+  const notKept = await readUnrestorableObjects(sql, databases, attempt);
   // Read routine loads last, so that their offsets are as close to the snapshots as possible.
   const loads: RoutineLoad[] = [];
   for (const database of databases)
@@ -95,7 +96,7 @@ async function readObjects(
   const tables: TableSettings[] = [];
   const views = new Map<number, ViewDefinition>();
   for (const { DbId: id = '', DbName: database = '' } of await sql.query(SHOW_PROC_DBS)) {
-    if (isOfStarRocks(database) || isProofDatabase(database)) continue;
+    if (isOfStarRocks(database) || isTestRestoreDatabase(database)) continue;
     databases.push(database);
     const about = (table: string): NameOnlyObject => ({ what: `definition of ${database}.${table}`, database });
     const rows = await attempt({ what: `views of ${database}`, database }, [], () =>
@@ -111,13 +112,13 @@ async function readObjects(
   return { databases, tables, views: [...views].toSorted(([a], [b]) => a - b).map(([, view]) => view) };
 }
 
-export async function readNameOnlyObjects(
+export async function readUnrestorableObjects(
   sql: Queryable,
   databases: readonly string[],
   attempt: Attempt,
 ): Promise<NameOnlyObject[]> {
   const found: NameOnlyObject[] = [];
-  for (const [kind, read] of Object.entries(NAME_ONLY_READERS))
+  for (const [kind, read] of Object.entries(UNRESTORABLE_OBJECT_READERS))
     found.push(...(await attempt({ what: `list of ${kind}` }, [], () => read(sql))));
   for (const database of databases) {
     const about = { what: `list of the functions of ${database}`, database };
@@ -138,7 +139,7 @@ interface NameOnlyObject {
 }
 
 /** For each kind of object that a backup records only by name, the function that lists those objects. */
-export const NAME_ONLY_READERS: Readonly<Record<string, (sql: Queryable) => Promise<NameOnlyObject[]>>> = {
+export const UNRESTORABLE_OBJECT_READERS: Readonly<Record<string, (sql: Queryable) => Promise<NameOnlyObject[]>>> = {
   'external catalogs': async sql =>
     (await sql.query('SHOW CATALOGS')).flatMap(({ Catalog: name, Type: type }) =>
       type === 'Internal' ? [] : { what: `the external catalog ${name}` },

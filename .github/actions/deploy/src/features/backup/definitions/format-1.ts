@@ -29,7 +29,7 @@ const named = (statements: readonly string[], form: RegExp): string[] =>
  * Sends the statements of a backup of format 1, except its routine loads. Existing objects stay as they are.
  * @returns a sentence about each definition that differs from the backup
  */
-export async function sendFormat1Statements(sql: Queryable, text: string): Promise<string[]> {
+export async function sendLegacyBackupStatements(sql: Queryable, text: string): Promise<string[]> {
   const all = statementsIn(text).filter(statement => !isAboutRoot(statement));
   const before = new Set((await sql.query('SHOW ALL AUTHENTICATION')).map(({ UserIdentity: user }) => user));
   const changes = all.filter(one => !isLoad(one)).map(one => ({ what: firstLine(one), statements: [one] }));
@@ -56,7 +56,7 @@ const ALL_ROLES = 'This backup does not know default roles, so all their roles a
  * Returns the first line of each statement about a database, or about one of its tables.
  * @param table null for the whole database
  */
-export function format1StatementsAbout(text: string, database: string, table: string | null): string[] {
+export function legacyBackupStatementsAbout(text: string, database: string, table: string | null): string[] {
   let used = '';
   const isAbout = (statement: string): boolean => {
     used = /^USE `(.*)`$/.exec(statement)?.[1] ?? used;

@@ -1,5 +1,5 @@
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
-import { type DataTable, partitionsStatement, widestPartitionOf } from '../../../remote/starrocks/replicas.ts';
+import { type DataTable, highestReplicaCountOf, showPartitionsStatement } from '../../../remote/starrocks/replicas.ts';
 import type { DefinitionChange, Queryable } from './send-changes.ts';
 
 export interface TableName {
@@ -47,13 +47,13 @@ const expiryIn = (properties: Properties): Properties =>
     Object.entries(properties).filter(([key, value]) => key in EXPIRY_OFF && value !== EXPIRY_OFF[key]),
   );
 
-export const readExpiry = async (sql: Queryable, table: TableName): Promise<PartitionExpiry> =>
+export const readPartitionExpiry = async (sql: Queryable, table: TableName): Promise<PartitionExpiry> =>
   expiryIn(await readProperties(sql, table));
 
 export async function readTableSettings(sql: Queryable, of: DataTable): Promise<TableSettings> {
   const { database, table } = of;
   const properties = await readProperties(sql, of);
-  const { replicas } = widestPartitionOf(of, await sql.query(partitionsStatement(of)));
+  const { replicas } = highestReplicaCountOf(of, await sql.query(showPartitionsStatement(of)));
   return {
     database,
     table,

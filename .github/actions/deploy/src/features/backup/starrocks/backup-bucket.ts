@@ -7,8 +7,8 @@ import {
   type BackupDamage,
   type BackupManifest,
   isBackupName,
+  isManifestFromNewerRelease,
   isManifestLost,
-  isOfLaterRelease,
   lostManifestPlaceholder,
   parseBackupManifest,
   repositoryName,
@@ -145,7 +145,7 @@ export class BackupBucket {
     const fault = `${BACKUP_OBJECTS.manifest} ${text === null ? 'is missing' : 'has changed'}`;
     if (saved !== null && text !== copy) return { manifest: saved, fault };
     const manifest = parseBackupManifest(text ?? '');
-    if (manifest !== null || isOfLaterRelease(text ?? copy ?? '')) return { manifest, fault: null };
+    if (manifest !== null || isManifestFromNewerRelease(text ?? copy ?? '')) return { manifest, fault: null };
     // List the folder again before calling the manifest lost: another run may have deleted the backup meanwhile.
     const left = await this.names(`${name}/`);
     const isGone = !hasBackup(object => left.includes(`${name}/${object}`));

@@ -1,5 +1,5 @@
 import { isAtLeast, releaseWithoutBuild, seriesOf } from '#compiler/releases/compare.ts';
-import { FIRST_PATCHES_MASKING_KEYS } from '#compiler/releases/release-table.ts';
+import { FIRST_RELEASES_MASKING_BUCKET_KEYS } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../../base/error.ts';
 import { usesMachineCredentials } from '../../../remote/starrocks/object-storage.ts';
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
@@ -26,14 +26,14 @@ export function repositoryProperties(settings: VolumeSettings, isByPath: boolean
 /** @throws DeployError if an FE of this release would write the bucket's keys into its logs */
 export function checkKeysStayOutOfLogs(release: string, settings: VolumeSettings): void {
   const version = releaseWithoutBuild(release);
-  const first = FIRST_PATCHES_MASKING_KEYS.find(one => seriesOf(one) === seriesOf(version));
-  const newest = FIRST_PATCHES_MASKING_KEYS.at(-1) ?? version;
+  const first = FIRST_RELEASES_MASKING_BUCKET_KEYS.find(one => seriesOf(one) === seriesOf(version));
+  const newest = FIRST_RELEASES_MASKING_BUCKET_KEYS.at(-1) ?? version;
   const masks = first === undefined ? isAtLeast(version, newest) : isAtLeast(version, first);
   if (masks || usesMachineCredentials(settings)) return;
   throw new DeployError({
     code: 'E_BACKUP',
     message: `StarRocks ${version} writes the keys of the bucket into its log, so no backup was begun.`,
-    hint: `Upgrade to ${first ?? FIRST_PATCHES_MASKING_KEYS[0]} or later. Or let the machines log in to the bucket themselves: \`aws.s3.use_instance_profile: true\` under \`backup.properties\`.`,
+    hint: `Upgrade to ${first ?? FIRST_RELEASES_MASKING_BUCKET_KEYS[0]} or later. Or let the machines log in to the bucket themselves: \`aws.s3.use_instance_profile: true\` under \`backup.properties\`.`,
   });
 }
 

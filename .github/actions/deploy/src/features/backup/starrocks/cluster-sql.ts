@@ -1,6 +1,6 @@
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import type { SqlConnection } from '../../../remote/starrocks/client.ts';
-import { type FeQueryOptions, type MachineRoute, sqlAccessTo } from '../../../remote/starrocks/cluster-state.ts';
+import { type FeQueryOptions, type MachineRoute, sqlAccessToFe } from '../../../remote/starrocks/cluster-state.ts';
 import { isPasswordError, logInToFe } from '../../../remote/starrocks/login.ts';
 import { connectToAny, type RetryPolicy } from '../../../remote/starrocks/retry.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
@@ -92,7 +92,7 @@ export class ClusterSql {
    * is skipped like one that refuses the login.
    */
   async #logIn(fe: MachineRoute): Promise<SqlConnection> {
-    const { sql } = await logInToFe(sqlAccessTo(fe, this.#options));
+    const { sql } = await logInToFe(sqlAccessToFe(fe, this.#options));
     // Without a limit of its own, StarRocks goes on with a query that nobody waits for any more.
     await sql.query(`SET query_timeout = ${this.#options.timeoutMs / 1000}`);
     // Otherwise an FE may answer COUNT(*) from stored numbers, which are wrong for minutes after a restore.

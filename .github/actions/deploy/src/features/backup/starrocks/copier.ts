@@ -116,7 +116,7 @@ const refusedUpload = (why: string): DeployError =>
   });
 
 /** One measurement of an upload: how many bytes of the backup were in the bucket at one moment. */
-export interface UploadReading {
+export interface UploadMeasurement {
   readonly ms: number;
   readonly bytes: number;
 }
@@ -136,7 +136,7 @@ class UploadMeter {
   readonly #to: CopyContext;
   /** By snapshot: its expected size, its size in the bucket, and whether it was finished when it was listed. */
   readonly #sizes = new Map<string, { readonly expected: number; readonly bytes: number; readonly isAll: boolean }>();
-  #readings: readonly UploadReading[] = [];
+  #readings: readonly UploadMeasurement[] = [];
   #expected = 0;
   #last = performance.now();
   #tookMs = 0;
@@ -208,7 +208,7 @@ class UploadMeter {
  * Returns text such as `1.2 TB of about 5.0 TB, 240 MB/s, 5 h to go`; null without a reading.
  * @param expected bytes according to the BEs' last reports; the bucket may already have more
  */
-export function uploadProgressText(readings: readonly UploadReading[], expected: number): string | null {
+export function uploadProgressText(readings: readonly UploadMeasurement[], expected: number): string | null {
   const [first, last] = [readings[0], readings.at(-1)];
   if (first === undefined || last === undefined) return null;
   const left = expected - last.bytes;

@@ -8,7 +8,7 @@ import { SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sq
 import type { BackupBucket } from './backup-bucket.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import type { CopiedDatabase, MissingData } from './manifest.ts';
-import { countPartitionRows, currentCounts, type RowCounts } from './row-counts.ts';
+import { countPartitionRows, type RowCounts, stillValidRowCounts } from './row-counts.ts';
 import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from './snapshot-info.ts';
 import {
   beginSnapshot,
@@ -16,7 +16,7 @@ import {
   type ExcludedTables,
   jobProgress,
   lastBackupJob,
-  NO_UTF_8_REASON,
+  NON_UTF_8_LEADER_REASON,
   notCopiedError,
   progressFingerprint,
   type StartedSnapshot,
@@ -210,8 +210,8 @@ export class DatabaseCopy {
     const { timestamp } = info;
     const spoilt = tablesWithGarbledNames(info, begun.tables);
     if (spoilt !== null) {
-      this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: NO_UTF_8_REASON };
-      return this.#again(NO_UTF_8_REASON);
+      this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: NON_UTF_8_LEADER_REASON };
+      return this.#again(NON_UTF_8_LEADER_REASON);
     }
     const versions = snapshotPartitionVersions(info);
     const absentees = begun.tables.filter(table => !versions.has(table));
@@ -222,7 +222,7 @@ export class DatabaseCopy {
       as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
       resumed: this.#tries === 0,
       tables: begun.tables.filter(table => versions.has(table)),
-      rows: currentCounts(await this.#counted(begun), versions),
+      rows: stillValidRowCounts(await this.#counted(begun), versions),
       missing: [...begun.missing, ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why }))],
     };
   }

@@ -165,7 +165,7 @@ export const lostManifestPlaceholder = (name: string): BackupManifest => ({
 export const isManifestLost = ({ cluster }: BackupManifest): boolean => cluster === '';
 
 /** Whether a later release has written this manifest. */
-export const isOfLaterRelease = (text: string): boolean =>
+export const isManifestFromNewerRelease = (text: string): boolean =>
   Number(/^\s*\{\s*"format":\s*(\d+)/.exec(text)?.[1]) > MANIFEST_FORMAT;
 
 /** @returns null if it is no manifest that this release can read */

@@ -27,7 +27,7 @@ interface SubPartition {
 }
 
 /** Combines the versions of a partition's sub-partitions. A growing partition gets several of them. */
-export const combinedVersion = (parts: readonly SubPartition[]): PartitionVersion => ({
+export const combineSubPartitionVersions = (parts: readonly SubPartition[]): PartitionVersion => ({
   version: parts.reduce((sum, { version }) => sum + version - 1, 1),
   ids: parts
     .map(({ id }) => id)
@@ -58,7 +58,7 @@ export async function readPartitions(sql: ClusterSql, database: string): Promise
       new Map(
         [...partitions].map(([name, parts]) => [
           name,
-          { ...combinedVersion(parts), bytes: parts.reduce((sum, part) => sum + part.bytes, 0) },
+          { ...combineSubPartitionVersions(parts), bytes: parts.reduce((sum, part) => sum + part.bytes, 0) },
         ]),
       ),
     ]),

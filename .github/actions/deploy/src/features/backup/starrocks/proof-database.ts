@@ -26,13 +26,13 @@ const FOLDER = 'proofs/';
 const recordName = (database: string): string => `${FOLDER}${database}.json`;
 
 /** Whether this is the temporary database of a test restore. No user would choose such a name. */
-export const isProofDatabase = (name: string): boolean => /^backup_proof_[0-9a-f]{24}$/.test(name);
+export const isTestRestoreDatabase = (name: string): boolean => /^backup_proof_[0-9a-f]{24}$/.test(name);
 
 /**
  * Runs `work` in a new temporary database, then drops `tables` and the database.
  * @returns the result, and in `left` the reason why the database could not be dropped, or null
  */
-export async function withProofDatabase<T>(
+export async function withTestRestoreDatabase<T>(
   tables: readonly string[],
   means: ProofContext,
   work: (database: string) => Promise<T>,
@@ -74,7 +74,7 @@ const MISSED_BEATS_LIMIT = 4;
  * Drops the temporary databases of test restores that killed runs left behind.
  * @returns a sentence for each one that could not be dropped
  */
-export async function dropAbandonedProofDatabases(
+export async function dropAbandonedTestRestoreDatabases(
   means: ProofContext,
   doing: (what: string) => void,
 ): Promise<string[]> {
@@ -95,7 +95,7 @@ async function readRecords(bucket: BackupBucket): Promise<ReadonlyMap<string, st
   const found = new Map<string, string>();
   for (const name of await bucket.names(FOLDER)) {
     const database = name.slice(FOLDER.length, -'.json'.length);
-    const text = isProofDatabase(database) ? await bucket.find(name) : null;
+    const text = isTestRestoreDatabase(database) ? await bucket.find(name) : null;
     if (text !== null) found.set(database, text);
   }
   return found;

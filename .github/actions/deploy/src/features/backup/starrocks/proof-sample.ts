@@ -4,7 +4,7 @@ import type { BackupBucket } from './backup-bucket.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import type { BackupManifest } from './manifest.ts';
 import { readPartitions } from './partitions.ts';
-import { isCountCurrent, type RowCounts } from './row-counts.ts';
+import { isRowCountStillValid, type RowCounts } from './row-counts.ts';
 
 /** A partition of a backup whose rows were counted. */
 export interface SamplePartition {
@@ -30,7 +30,7 @@ const MAX_SHARE_OF_FREE_SPACE = 0.1;
  * @param seed a different seed chooses different partitions
  * @param free the free bytes of the fullest BE
  */
-export function chooseSample(all: readonly SamplePartition[], seed: string, free: number): SamplePartition[] {
+export function chooseSamplePartitions(all: readonly SamplePartition[], seed: string, free: number): SamplePartition[] {
   const place = ({ database, table, partition }: SamplePartition): string =>
     createHash('sha256')
       .update(JSON.stringify([seed, database, table, partition]))
@@ -84,7 +84,7 @@ async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<Readonly
  * Returns the partitions of a backup that have rows, and whose size in the bucket is known.
  * @param counts by database
  */
-export async function sampleCandidates(
+export async function samplePartitionCandidates(
   { sql, bucket }: { readonly sql: ClusterSql; readonly bucket: BackupBucket },
   { databases }: Pick<BackupManifest, 'databases'>,
   counts: Readonly<Record<string, RowCounts>>,
@@ -106,7 +106,7 @@ export async function sampleCandidates(
           table,
           partition,
           bytes,
-          unchanged: isCountCurrent(now.get(table)?.get(name), counted),
+          unchanged: isRowCountStillValid(now.get(table)?.get(name), counted),
         });
       }
     }
@@ -127,7 +127,11 @@ const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date
 /**
  * Compares the values of two partitions by a checksum. @returns null if that cannot be done within the limit of a query
  */
-export async function haveSameValues(sql: ClusterSql, one: PartitionRef, other: PartitionRef): Promise<boolean | null> {
+export async function partitionsHaveSameValues(
+  sql: ClusterSql,
+  one: PartitionRef,
+  other: PartitionRef,
+): Promise<boolean | null> {
   const columns = await columnsOf(sql, one);
   const others = await columnsOf(sql, other);
   // Compare only columns that both tables have: somebody may have altered the original since the backup.

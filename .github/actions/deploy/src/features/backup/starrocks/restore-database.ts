@@ -4,7 +4,7 @@ import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { SHOW_PROC_DBS, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import { SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sql-failure.ts';
 import { type Queryable, type RefusedChange, sendChanges } from '../definitions/send-changes.ts';
-import { type PartitionExpiry, readExpiry, suspendExpiryChanges } from '../definitions/table-settings.ts';
+import { type PartitionExpiry, readPartitionExpiry, suspendExpiryChanges } from '../definitions/table-settings.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import type { JobContext } from './copy-database.ts';
 import { readPartitions } from './partitions.ts';
@@ -113,7 +113,7 @@ async function suspendExpiry(sql: ClusterSql, plan: RestorePlan): Promise<Pick<R
   const notHeld: RefusedChange[] = [];
   for (const { to: table } of plan.tables) {
     const name = { database: plan.to, table };
-    const expiry = await readExpiry(sql, name);
+    const expiry = await readPartitionExpiry(sql, name);
     const refused = await sendChanges(sql, suspendExpiryChanges(name, expiry));
     if (refused.length === 0) held.set(table, expiry);
     notHeld.push(...refused);

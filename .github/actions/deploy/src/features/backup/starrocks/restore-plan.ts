@@ -146,7 +146,7 @@ export function planRestore(part: RestoreScope, plans: readonly RestorePlan[], p
  * releases show it, and 4.1 fails to once it holds a database.
  * @returns null if the database or table exists
  */
-export function recoverAdvice(part: RestoreScope, present: ExistingTables): string | null {
+export function recycleBinAdvice(part: RestoreScope, present: ExistingTables): string | null {
   if (part.kind === 'all') return null;
   const tables = present.get(part.database);
   const isTable = part.kind === 'table' && tables !== undefined;
@@ -159,7 +159,7 @@ const restoreError = (message: string, hint: string): DeployError =>
   new DeployError({ code: 'E_RESTORE', message, hint });
 
 /** Returns the table, as `sales.orders`, of which this plan restores a copy; null if it restores no copy of a table. */
-export const swappableTable = ({ from, tables }: RestorePlan): string | null => {
+export const tableWithRestoredCopy = ({ from, tables }: RestorePlan): string | null => {
   const [table] = tables;
   return table === undefined || table.from === table.to ? null : `${from}.${table.from}`;
 };

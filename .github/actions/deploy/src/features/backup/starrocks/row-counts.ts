@@ -42,7 +42,7 @@ export async function countPartitionRows(sql: ClusterSql, name: string, tables: 
     }
     counted.push([table, Object.fromEntries(rows)]);
   }
-  return currentCounts(Object.fromEntries(counted), await readPartitions(sql, name));
+  return stillValidRowCounts(Object.fromEntries(counted), await readPartitions(sql, name));
 }
 
 /**
@@ -59,11 +59,11 @@ export const countRowsStatement = (database: string, table: string, partitions: 
     .join(' UNION ALL ');
 
 /** Whether a partition has been neither written to nor replaced since it was counted. */
-export const isCountCurrent = (now: PartitionVersion | undefined, [version, , ids]: PartitionCount): boolean =>
+export const isRowCountStillValid = (now: PartitionVersion | undefined, [version, , ids]: PartitionCount): boolean =>
   now !== undefined && now.version === version && now.ids === ids;
 
 /** Returns the counts that are still valid for the partitions in `now`. */
-export const currentCounts = (
+export const stillValidRowCounts = (
   counted: RowCounts,
   now: ReadonlyMap<string, ReadonlyMap<string, PartitionVersion>>,
 ): RowCounts =>
@@ -71,7 +71,9 @@ export const currentCounts = (
     Object.entries(counted).map(([table, rows]) => [
       table,
       Object.fromEntries(
-        Object.entries(rows).filter(([partition, before]) => isCountCurrent(now.get(table)?.get(partition), before)),
+        Object.entries(rows).filter(([partition, before]) =>
+          isRowCountStillValid(now.get(table)?.get(partition), before),
+        ),
       ),
     ]),
   );

@@ -1,5 +1,5 @@
 import type { BackupBucket } from './backup-bucket.ts';
-import { combinedVersion, type PartitionVersion } from './partitions.ts';
+import { combineSubPartitionVersions, type PartitionVersion } from './partitions.ts';
 
 type ByName<T> = Readonly<Record<string, T>>;
 
@@ -64,7 +64,9 @@ export const snapshotPartitionVersions = ({
   new Map(
     Object.entries(backup_objects).map(([table, { partitions }]) => [
       table,
-      new Map(Object.entries(partitions).map(([name, partition]) => [name, combinedVersion(partsOf(partition))])),
+      new Map(
+        Object.entries(partitions).map(([name, partition]) => [name, combineSubPartitionVersions(partsOf(partition))]),
+      ),
     ]),
   );
 

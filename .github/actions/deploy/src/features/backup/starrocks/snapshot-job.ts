@@ -101,7 +101,7 @@ export function backupStatement(
 }
 
 /** Returns those of `tables` that an error message of StarRocks mentions. */
-export const tablesNamedIn = (refusal: string, tables: readonly string[]): string[] => {
+export const tablesMentionedInError = (refusal: string, tables: readonly string[]): string[] => {
   const words = new Set(refusal.split(/[^\p{L}\p{N}_$-]+/u));
   return tables.filter(name => words.has(name));
 };
@@ -206,7 +206,7 @@ async function findRefusedTables(
   sql: ClusterSql,
 ): Promise<string[]> {
   // Most errors name the table at fault. The error about temporary partitions does not, so ask each table for them.
-  if (!/temp(orary)? partition/i.test(why)) return tablesNamedIn(why, tables);
+  if (!/temp(orary)? partition/i.test(why)) return tablesMentionedInError(why, tables);
   const found: string[] = [];
   for (const table of tables) {
     if ((await sql.query(`SHOW TEMPORARY PARTITIONS FROM ${sqlName(name, table)}`)).length > 0) found.push(table);
@@ -224,10 +224,10 @@ export const notCopiedError = ({ name }: Pick<Database, 'name'>, why: string, hi
   });
 
 /** The reason for omitting a table that has a non-ASCII character in its name, or in that of a partition or rollup. */
-export const NO_UTF_8_REASON = 'the leader does not run with UTF-8, and would spoil its names';
+export const NON_UTF_8_LEADER_REASON = 'the leader does not run with UTF-8, and would spoil its names';
 
 /** Returns the hint for a table or database that a backup lacks for this reason. */
 export const notCopiedHint = (why: string): string =>
-  why === NO_UTF_8_REASON
+  why === NON_UTF_8_LEADER_REASON
     ? 'FEs take over UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.'
     : 'Fix that, and run the backup again.';

@@ -1,5 +1,5 @@
-import { updateRows } from '../build-world.ts';
-import type { DeclaredBySql, SqlFinding } from './entry.ts';
+import { updateClusterRows } from '../build-world.ts';
+import type { SqlFinding, SqlManagedEntry } from './entry.ts';
 
 const ROOT_WITHOUT_PASSWORD: SqlFinding = {
   kind: 'root-open',
@@ -9,7 +9,7 @@ const ROOT_WITHOUT_PASSWORD: SqlFinding = {
 };
 
 /** Root gets the configured password while it has none. */
-export const rootPasswordEntry: DeclaredBySql<{ readonly kind: 'setRootPassword' }> = {
+export const rootPasswordEntry: SqlManagedEntry<{ readonly kind: 'setRootPassword' }> = {
   kind: 'setRootPassword',
   title: "set root's password",
   text: "setting root's password",
@@ -25,15 +25,15 @@ export const rootPasswordEntry: DeclaredBySql<{ readonly kind: 'setRootPassword'
       },
     ];
   },
-  after: world => updateRows(world, () => ({ root_open: false })),
+  after: world => updateClusterRows(world, () => ({ root_open: false })),
   founded: ({ password_env }) => ({ root_open: password_env !== null }),
   reviewed: (world, base, head) =>
-    updateRows(world, () => ({ root_open: base.password_env === null && head.password_env !== null })),
+    updateClusterRows(world, () => ({ root_open: base.password_env === null && head.password_env !== null })),
   proofKey: (_, { root_open }) => String(root_open),
 };
 
 /** The user of cluster.yaml is created with the rights that a deploy needs, while the run can log in as root. */
-export const deployUserEntry: DeclaredBySql<{ readonly kind: 'createUser' }> = {
+export const deployUserEntry: SqlManagedEntry<{ readonly kind: 'createUser' }> = {
   kind: 'createUser',
   title: 'create the StarRocks user for deploys',
   text: 'creating the user',
@@ -42,9 +42,9 @@ export const deployUserEntry: DeclaredBySql<{ readonly kind: 'createUser' }> = {
     const reason = `${desired.user} does not exist yet, and gets root's password`;
     return [{ wave: deployUserEntry.title, at: null, reason, statement: { kind: 'createUser' } }];
   },
-  after: world => updateRows(world, () => ({ user_missing: false })),
+  after: world => updateClusterRows(world, () => ({ user_missing: false })),
   founded: desired => ({ user_missing: desired.user !== undefined }),
   reviewed: (world, base, head) =>
-    updateRows(world, () => ({ user_missing: head.user !== undefined && head.user !== base.user })),
+    updateClusterRows(world, () => ({ user_missing: head.user !== undefined && head.user !== base.user })),
   proofKey: (_, { user_missing }) => String(user_missing === true),
 };

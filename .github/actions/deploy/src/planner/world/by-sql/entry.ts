@@ -7,7 +7,7 @@ import type { ClusterRows, World } from '../world.ts';
  * One thing that cluster.yaml declares and SQL applies. The planner, the model, the proof, the review and the check
  * after a run all read this entry. The StarRocks client reads its current value, and sends the statement `S`.
  */
-export interface DeclaredBySql<S extends { readonly kind: string }> {
+export interface SqlManagedEntry<S extends { readonly kind: string }> {
   readonly kind: S['kind'];
   /** Title of its steps, with SERVICE and HOST for their node. */
   readonly title: string;

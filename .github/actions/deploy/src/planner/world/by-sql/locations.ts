@@ -2,7 +2,7 @@ import { updateBackendRow } from '../build-world.ts';
 import { isComputeNode } from '../cluster-view.ts';
 import { nodeIdentity } from '../placement.ts';
 import { wantedLocationLabel } from '../world.ts';
-import type { DeclaredBySql, SqlDifference } from './entry.ts';
+import type { SqlDifference, SqlManagedEntry } from './entry.ts';
 
 interface SetLocation {
   readonly kind: 'setLocation';
@@ -12,7 +12,7 @@ interface SetLocation {
 }
 
 /** BEs get their labels, and lose those that have left cluster.yaml. */
-export const locationsEntry: DeclaredBySql<SetLocation> = {
+export const locationsEntry: SqlManagedEntry<SetLocation> = {
   kind: 'setLocation',
   title: 'label SERVICE on HOST',
   text: 'labelling the BE',

@@ -12,7 +12,7 @@ import { confPath } from '../live-changes.ts';
 import { nodeIdentity } from '../placement.ts';
 import { driftOf, withoutDrift } from '../setting-drift.ts';
 import { type Container, type LiveChange, nodeKey, type World } from '../world.ts';
-import type { DeclaredBySql, SqlDifference } from './entry.ts';
+import type { SqlDifference, SqlManagedEntry } from './entry.ts';
 
 /** Changes settings of a running node until its process ends. An FE passes them on to all other FEs. */
 export interface SetSettingsStatement {
@@ -34,7 +34,7 @@ export interface SetSettingsStatement {
  * Applies the conf lines that a running node can take, so that it needs no restart. A line is applied again if the
  * running value has drifted from it.
  */
-export const liveSettingsEntry: DeclaredBySql<SetSettingsStatement> = {
+export const liveSettingsEntry: SqlManagedEntry<SetSettingsStatement> = {
   kind: 'setSettings',
   title: 'change settings of SERVICE on HOST live',
   text: 'changing settings of',

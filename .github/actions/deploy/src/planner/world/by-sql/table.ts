@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { ClusterRows, World } from '../world.ts';
 import { deployUserEntry, rootPasswordEntry } from './accounts.ts';
-import type { DeclaredBySql } from './entry.ts';
+import type { SqlManagedEntry } from './entry.ts';
 import { locationsEntry } from './locations.ts';
 import { liveSettingsEntry } from './settings.ts';
 import { globalVariablesEntry } from './variables.ts';
@@ -24,15 +24,15 @@ export type SqlEntryStatement = Parameters<(typeof SQL_ENTRIES_BY_ACTION)[SqlAct
 
 export const sqlEntries = Object.entries(SQL_ENTRIES_BY_ACTION) as readonly (readonly [
   SqlAction,
-  DeclaredBySql<SqlEntryStatement>,
+  SqlManagedEntry<SqlEntryStatement>,
 ])[];
 
 export const SQL_STEP_TITLES = Object.fromEntries(sqlEntries.map(([action, { title }]) => [action, title])) as Readonly<
   Record<SqlAction, string>
 >;
 
-export const rowsAfterFounding = (desired: ClusterJson): Partial<ClusterRows> =>
+export const sqlStateOfNewCluster = (desired: ClusterJson): Partial<ClusterRows> =>
   Object.assign({}, ...sqlEntries.map(([, entry]) => entry.founded?.(desired)));
 
-export const withReviewedSqlState = (world: World, base: ClusterJson, head: ClusterJson): World =>
+export const withSqlStateOfBase = (world: World, base: ClusterJson, head: ClusterJson): World =>
   sqlEntries.reduce((at, [, entry]) => entry.reviewed?.(at, base, head) ?? at, world);

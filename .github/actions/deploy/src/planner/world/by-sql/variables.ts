@@ -1,10 +1,10 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
-import { updateRows } from '../build-world.ts';
+import { updateClusterRows } from '../build-world.ts';
 import { matchesShownValue } from '../conf-values.ts';
 import type { GlobalVariable, World } from '../world.ts';
-import type { DeclaredBySql } from './entry.ts';
+import type { SqlManagedEntry } from './entry.ts';
 
 export interface SetVariablesStatement {
   readonly kind: 'setVariables';
@@ -35,7 +35,7 @@ const SHOWN = 5;
  * if it still has a value from there. All others stay as they are: a release change keeps old defaults, so an unusual
  * value does not prove that a person has set it.
  */
-export const globalVariablesEntry: DeclaredBySql<SetVariablesStatement> = {
+export const globalVariablesEntry: SqlManagedEntry<SetVariablesStatement> = {
   kind: 'setVariables',
   title: 'set global variables',
   text: 'setting global variables',
@@ -58,7 +58,8 @@ export const globalVariablesEntry: DeclaredBySql<SetVariablesStatement> = {
     const statement = { kind: 'setVariables', values: Object.fromEntries(changes) } as const;
     return [{ wave: globalVariablesEntry.title, at: null, reason: abbreviateList(texts, SHOWN), statement }];
   },
-  after: (world, { values }) => updateRows(world, rows => ({ variables: { ...rows.variables, ...asShown(values) } })),
+  after: (world, { values }) =>
+    updateClusterRows(world, rows => ({ variables: { ...rows.variables, ...asShown(values) } })),
   founded: desired => (desired.variables === undefined ? {} : { variables: {} }),
   reviewed(world, base, head) {
     const left = Object.entries(base.variables ?? {}).filter(([name]) => head.variables?.[name] === undefined);
@@ -69,7 +70,7 @@ export const globalVariablesEntry: DeclaredBySql<SetVariablesStatement> = {
       return value === undefined ? [] : [[name, { value, isDefault: value === byDefault }] as const];
     });
     if (left.length === 0 && head.variables === undefined) return world;
-    return updateRows({ ...world, old_variables }, () => ({ variables: Object.fromEntries(found) }));
+    return updateClusterRows({ ...world, old_variables }, () => ({ variables: Object.fromEntries(found) }));
   },
   proofKey: (_, rows) => JSON.stringify(rows.variables) ?? '',
 };

@@ -1,7 +1,7 @@
-import { updateRows } from '../build-world.ts';
+import { updateClusterRows } from '../build-world.ts';
 import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../cluster-view.ts';
 import type { MachineOperation } from '../machine-operations.ts';
-import type { DeclaredBySql } from './entry.ts';
+import type { SqlManagedEntry } from './entry.ts';
 
 /*
  * StarRocks accepts a storage volume that it cannot write to, and a cluster with tables cannot be founded again on
@@ -16,7 +16,7 @@ export const storageWriteCheck = (
   desired.shared_data === undefined ? [] : [{ kind: 'tryVolume', host: host.address }];
 
 /** The storage volume is created, or gets the configured properties and secrets, and becomes the default. */
-export const storageVolumeEntry: DeclaredBySql<{ readonly kind: 'setVolume' }> = {
+export const storageVolumeEntry: SqlManagedEntry<{ readonly kind: 'setVolume' }> = {
   kind: 'setVolume',
   title: 'set the storage volume',
   text: 'setting the storage volume',
@@ -37,13 +37,13 @@ export const storageVolumeEntry: DeclaredBySql<{ readonly kind: 'setVolume' }> =
     ];
   },
   after: (world, _, { shared_data }) =>
-    updateRows(world, () => ({
+    updateClusterRows(world, () => ({
       volume: { name: 'volume', location: shared_data?.location ?? '', is_default: true, current: true },
     })),
   founded: ({ shared_data }) => (shared_data === undefined ? {} : { volume: null }),
   reviewed(world, base, head) {
     const current = JSON.stringify(base.shared_data) === JSON.stringify(head.shared_data);
-    return updateRows(world, rows => (rows.volume ? { volume: { ...rows.volume, current } } : {}));
+    return updateClusterRows(world, rows => (rows.volume ? { volume: { ...rows.volume, current } } : {}));
   },
   proofKey: (_, rows) => JSON.stringify(rows.volume) ?? '',
 };
