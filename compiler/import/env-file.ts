@@ -90,7 +90,9 @@ export function consistentEnvValue(all: readonly EnvValueInFile[], problems: str
 const describeClaim = ({ file, key, value, implied }: EnvValueInFile): string =>
   `${key} is ${value} in ${file}${implied === true ? ' (the default)' : ''}`;
 
-/** Does the same as `consistentEnvValue` for whole numbers. Any other value is a problem, and the result is undefined. */
+/**
+ * Does the same as `consistentEnvValue` for whole numbers. Any other value is a problem, and the result is undefined.
+ */
 export function consistentEnvNumber(all: readonly EnvValueInFile[], problems: string[]): number | undefined {
   const bad = all.find(({ value }) => !/^[0-9]{1,9}$/.test(value));
   if (bad === undefined) {

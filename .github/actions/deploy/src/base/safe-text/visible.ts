@@ -17,7 +17,10 @@ export function shortenText(text: string, limit: number): string {
   return `${characters.slice(0, limit).join('')}… (${characters.length - limit} more characters)`;
 }
 
-/** Escapes a line of a program's output as `escapeControlCharacters` does, but keeps tabs and drops a final carriage return. */
+/**
+ * Escapes a line of a program's output as `escapeControlCharacters` does, but keeps tabs and drops a final carriage
+ * return.
+ */
 export const escapeOutputLine = (line: string): string =>
   line.replace(/\r$/, '').split('\t').map(escapeControlCharacters).join('\t');
 

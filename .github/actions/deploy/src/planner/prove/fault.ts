@@ -137,7 +137,9 @@ function withoutRoom(world: World, desired: ClusterJson, host: string): World {
   return updateMachine(exited(world, host, 'starrocks-fe'), host, machine => ({ ...machine, disks: full }));
 }
 
-/** Heartbeat times so far apart that a node with the first one counts as missed. `worldAfterHeartbeats` replaces them. */
+/**
+ * Heartbeat times so far apart that a node with the first one counts as missed. `worldAfterHeartbeats` replaces them.
+ */
 const [LAST_BEAT, OTHERS_BEAT] = ['2026-01-01 00:00:00', '2026-01-01 00:01:00'];
 
 /** Whether the leader misses heartbeats of a node that is alive. This ends without help. */
