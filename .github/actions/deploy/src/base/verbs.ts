@@ -177,7 +177,7 @@ export const VERBS: Readonly<Record<Verb, Description>> = DESCRIPTIONS;
 export const VERB_NAMES = Object.keys(DESCRIPTIONS) as readonly Verb[];
 
 /**
- * What the planner is asked to do. Every intent but `converge` does one thing only.
+ * The task that a run gives the planner. `converge` is a whole deploy; each other intent is a single repair task.
  * - `converge`: make the cluster as declared.
  * - `restart`: restart every chosen node once, even if nothing differs.
  * - `register`: add the nodes that run but are not registered.
