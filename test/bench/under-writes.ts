@@ -4,7 +4,7 @@ import { parseTabletTotals } from '#deploy/remote/starrocks/rows.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
-import { clusterYaml } from '../e2e/cluster-yaml.ts';
+import { type ClusterOptions, clusterYaml } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
 import { WritingClient } from '../e2e/writing-client.ts';
 import { ask } from '../faults/ask.ts';
@@ -19,6 +19,8 @@ import { failuresText, KINDS, longestPause, type Sent, underSteadyClient } from 
 /** How long a wait by hand may take. */
 const LIMIT_MS = patience(60_000);
 const OWN_TABLES_MS = 600_000;
+/** Longer than StarRocks needs from the first of its own tables to the last. */
+const CREATION_MS = 35_000;
 
 interface Stage {
   readonly lab: Lab;
@@ -38,22 +40,38 @@ interface Deployed extends Measured {
   readonly estimate: number;
 }
 
-/** A rolling restart of three BEs under steady writes, beside `docker restart` of one after the other. */
+/** StarRocks' own values of the settings that the compiler changes for restarts of BEs. */
+const UNTUNED = {
+  fe_conf: { tablet_sched_checker_interval_seconds: '20' },
+  be_conf: { graceful_exit_wait_for_frontend_heartbeat: 'false', loop_count_wait_fragments_finish: '2' },
+} as const;
+
+/**
+ * A rolling restart of three BEs under steady writes, beside `docker restart` of one after the other: first with our
+ * settings, and then with those of StarRocks.
+ */
 export function restartsOfBackends(): AsyncGenerator<string> {
-  return onCluster([storyRelease('4.1.8')], async function* (stage) {
-    const [ours, plain]: [Deployed[], Measured[]] = [[], []];
+  const version = storyRelease('4.1.8');
+  return onCluster([version], async function* (stage) {
+    const [ours, tuned, untuned]: [Deployed[], Measured[], Measured[]] = [[], [], []];
     for (const round of rounds(5)) {
       const run = await deployed(stage, 'restart', { service: 'starrocks-be', reason: 'a benchmark' });
       yield* runLines(`round ${round}`, run);
       const byHand = await restartedByHand(stage.lab);
-      yield* measuredLines(`round ${round}, the plain way`, byHand);
+      yield* measuredLines(`round ${round}, the plain way with our settings`, byHand);
       ours.push(run);
-      plain.push(byHand);
+      tuned.push(byHand);
     }
+    await deployQuietly(stage, { version, defaults: UNTUNED });
+    for (const round of rounds(5)) {
+      const byHand = await restartedByHand(stage.lab);
+      yield* measuredLines(`round ${round}, the plain way with StarRocks' settings`, byHand);
+      untuned.push(byHand);
+    }
+    const ratio = (plain: readonly Measured[]) => (usualSeconds(ours) / usualSeconds(plain)).toFixed(2);
     yield `a rolling restart of all BEs: ${totalText(ours)}`;
-    yield `the plain way: ${totalText(plain)}`;
-    yield '  (on the same cluster, so with the same fe.conf and be.conf, and not with the defaults of StarRocks)';
-    yield `ours takes ${(usualSeconds(ours) / usualSeconds(plain)).toFixed(2)} times as long`;
+    yield `the plain way with our settings: ${totalText(tuned)}; ours takes ${ratio(tuned)} times as long`;
+    yield `the plain way with StarRocks' settings: ${totalText(untuned)}; ours takes ${ratio(untuned)} times as long`;
     yield estimateText(ours);
   });
 }
@@ -65,7 +83,7 @@ export function changeOfRelease(): AsyncGenerator<string> {
     const runs: Deployed[] = [];
     for (const round of rounds(1)) {
       const version = releases[round % 2] ?? '';
-      declare(stage, version);
+      declare(stage, { version });
       const run = await deployed(stage, 'deploy', { checkWrites: true });
       yield* runLines(`round ${round}, to ${version}`, run);
       runs.push(run);
@@ -88,11 +106,9 @@ async function* onCluster(
   const stage = { lab, project: new Project(lab.privateKey) };
   try {
     await (releases.length === 1 ? importStarRocks(lab, releases[0]) : importReleases(lab, releases));
-    declare(stage, releases[0]);
-    const [problem] = (await stage.project.run('deploy')).problems;
-    if (problem !== undefined) throw new Error(problem.message);
+    await deployQuietly(stage, { version: releases[0] });
     (await WritingClient.begin(lab.hosts)).stop();
-    if (isReal) await until(() => hasOwnTables(lab), OWN_TABLES_MS);
+    if (isReal) await waitForOwnTables(lab);
     yield isReal ? `StarRocks ${releases[0]}` : 'the stand-in, whose periods are shorter than the plan expects';
     yield* work(stage);
   } finally {
@@ -101,9 +117,16 @@ async function* onCluster(
   }
 }
 
-function declare({ lab, project }: Stage, version: string): void {
-  project.compile(clusterYaml(lab, { version }));
-  project.commit(version);
+function declare({ lab, project }: Stage, options: ClusterOptions): void {
+  project.compile(clusterYaml(lab, options));
+  project.commit('Change the cluster');
+}
+
+/** Deploys without a client, and measures nothing. */
+async function deployQuietly(stage: Stage, options: ClusterOptions): Promise<void> {
+  declare(stage, options);
+  const [problem] = (await stage.project.run('deploy')).problems;
+  if (problem !== undefined) throw new Error(problem.message);
 }
 
 async function deployed({ lab, project }: Stage, mode: RunInput['mode'], input: Partial<RunInput>): Promise<Deployed> {
@@ -143,8 +166,18 @@ async function settle(lab: Lab): Promise<void> {
 const isHealthy = async (lab: Lab): Promise<boolean> =>
   parseTabletTotals((await ask(lab.host(0).address, "SHOW PROC '/statistic'")) ?? []).unhealthy_tablets === 0;
 
-/** A new cluster makes its own tables with one replica, and copies them some minutes later. Restarts would wait for that. */
-async function hasOwnTables(lab: Lab): Promise<boolean> {
+/**
+ * A new cluster makes its own tables after a minute, within a few seconds. Some begin with one replica, and get the others
+ * three minutes later. A restart would wait for that.
+ */
+async function waitForOwnTables(lab: Lab): Promise<void> {
+  const areCopied = () => until(() => hasCopiedOwnTables(lab), OWN_TABLES_MS);
+  await areCopied();
+  await sleep(CREATION_MS);
+  if (!(await areCopied())) throw new Error("StarRocks' own tables do not get three replicas.");
+}
+
+async function hasCopiedOwnTables(lab: Lab): Promise<boolean> {
   const own = (await ask(lab.host(0).address, "SHOW PROC '/statistic'"))?.find(
     row => row['DbName'] === STATISTICS_DATABASE,
   );
