@@ -14,7 +14,7 @@ export interface CompileResult {
   readonly files: ReadonlyMap<string, EmittedFile> | null;
   readonly clusterJson: ClusterJson | null;
   readonly diagnostics: readonly Diagnostic[];
-  /** The values and characters that were normalized, each with the canonical spelling that was read instead. */
+  /** Each value or character of cluster.yaml that the compiler read in another, canonical spelling. */
   readonly taken: readonly NormalizedValue[];
 }
 

@@ -41,13 +41,13 @@ import { normalizeSource } from './source/normalize.ts';
 import { parseClusterYaml } from './source/parse.ts';
 
 export interface ClusterReading {
-  /** null if any diagnostic is an error. */
+  /** The validated cluster; null if any diagnostic is an error. */
   readonly cluster: Cluster | null;
-  /** The parsed file with every value in its clean form. Present only if `cluster` is not null. */
+  /** The parsed file with every value in its canonical spelling. Present only if `cluster` is not null. */
   readonly root?: YamlNode;
-  /** In the order of the file. */
+  /** All errors, warnings and notices, in the order of the file. */
   readonly diagnostics: Diagnostic[];
-  /** The values and characters that were normalized, each with the canonical spelling that was read instead. */
+  /** Each value or character of cluster.yaml that the compiler read in another, canonical spelling. */
   readonly taken: readonly NormalizedValue[];
 }
 
@@ -202,7 +202,8 @@ function beOf(host: DraftHost, be: DraftBe, ports: Be['ports'], share: MemoryPla
     cpuset: cpuset?.value ?? null,
     memory_nodes: (memory_nodes ?? host.resources.memory_nodes)?.value ?? null,
     storage: (storage.length > 0 ? storage : [undefined]).map((folder, position) => ({
-      // Naming the default folder explicitly must change nothing, or the state folder of the BE would move.
+      // Treat an explicitly written default folder as not written. Otherwise the BE's state folder, whose place depends
+      // on this path, would move.
       path:
         position === 0 && folder?.path.value === defaultStorageFolder(host.deploy_dir.value, index)
           ? null

@@ -10,11 +10,12 @@ import leaders from '../scripts/leaders.lua';
 
 const NAME = 'starrocks-haproxy';
 
-/** Where the image looks for its configuration. */
+/** The folder in the container from which the HAProxy image reads its configuration. */
 const CONFIG = '/usr/local/etc/haproxy';
 
 /**
- * HAProxy's limit of open files, capped by `ulimits`: on some machines, Docker starts no container with a higher one.
+ * Returns HAProxy's limit of open files, which never exceeds the host's `ulimits.nofile`: on some machines, Docker
+ * refuses to start a container with a higher limit.
  */
 const openFilesLimit = ({ nofile }: Host['ulimits']): number => Math.min(50_000, nofile);
 
@@ -39,7 +40,8 @@ export const haproxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, 
       ];
 
 /**
- * Returns the files that HAProxy mounts. A file that lists no service is reloaded when it changes, without a restart.
+ * Returns the files that the HAProxy container mounts. A change of haproxy.sh restarts the container. The other files
+ * are reloaded without a restart when they change.
  */
 export function haproxyFiles(cluster: Cluster, { address: own, proxy }: Host): MountedFile[] {
   if (proxy === null) return [];
@@ -59,7 +61,7 @@ export function haproxyFiles(cluster: Cluster, { address: own, proxy }: Host): M
 /** The loopback address of HAProxy's health check. No other program listens on it. */
 const HEALTH_ADDRESS = '127.0.0.112';
 
-/** Where HAProxy tells keepalived whether it can serve clients. */
+/** Returns the URL that keepalived polls to learn whether the local HAProxy can serve clients. */
 export const haproxyHealthUrl = ({ http_port }: ClientProxy): string => `http://${HEALTH_ADDRESS}:${http_port}/health`;
 
 const healthFrontend = ({ http_port }: ClientProxy): string => `
@@ -73,8 +75,8 @@ frontend health
 `;
 
 /**
- * Returns haproxy.cfg. HAProxy reads nothing of a MySQL connection, so TLS reaches the FE.
- * @param own address of the machine
+ * Returns the text of haproxy.cfg. HAProxy forwards MySQL connections as plain TCP, so a client's TLS ends at the FE.
+ * @param own the address of the machine that gets this file
  */
 function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: ClientProxy): string {
   const { address, port, http_port } = proxy;

@@ -19,7 +19,8 @@ export const keepalivedServices = ({ proxy }: Host): (readonly [ToolName, Compos
         [
           NAME,
           {
-            // keepalived sets an address, and sends VRRP and ARP packets. Its folders may belong to the SSH user.
+            // keepalived needs NET_ADMIN to assign the virtual IP, and NET_RAW to send VRRP and ARP packets. The helper
+            // also lets it use its mounted folders, which may belong to the SSH user.
             ...leastPrivilegeComposeSettings('keepalived', 'NET_ADMIN', 'NET_RAW'),
             restart: 'unless-stopped',
             ...loggingAndLabels(NAME, 'KEEPALIVED'),
@@ -38,8 +39,8 @@ export function keepalivedFiles({ address: own, proxy }: Host): MountedFile[] {
   const settings = {
     own,
     others: proxy.hosts.filter(host => host !== own).join(' '),
-    // Priorities must differ, or machines would take a free address at the same moment. VRRP reserves 255 for the owner
-    // of an address.
+    // Give each machine another VRRP priority, or several would claim the virtual IP at the same moment. Stay below
+    // 255, which VRRP reserves for the owner of an address.
     priority: Math.max(1, 250 - 20 * proxy.hosts.indexOf(own)),
     health: haproxyHealthUrl(proxy),
   };

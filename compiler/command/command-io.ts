@@ -39,7 +39,10 @@ export function writeFileAtomically(path: string, content: string | Buffer, mode
   renameSync(`${path}.next`, path);
 }
 
-/** Lets the program finish, with its own exit code, after the reader of its output has stopped (`| head`). */
+/**
+ * Ignores EPIPE on stdout and stderr, so that the program still finishes with its own exit code when its output is
+ * piped into a command that stops reading, such as `head`.
+ */
 export function tolerateClosedPipe(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {

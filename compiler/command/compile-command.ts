@@ -34,6 +34,7 @@ interface CompileOptions {
 }
 
 /**
+ * Compiles the cluster file and writes the output folder. With `check`, it only compares that folder with the result.
  * @returns the exit code: 0 if the files are current or written, 1 if the cluster file is invalid, 2 if files are stale
  */
 function runCompile(options: CompileOptions): number {
@@ -114,7 +115,10 @@ function write(
   printToStdout(own.length > 0 ? `compiled for ${machines}` : `${options.out} is up to date: ${machines}`);
 }
 
-/** @param texts of the files in which the diagnostics have their places, by name */
+/**
+ * Prints diagnostics with source excerpts to stderr, and in GitHub Actions also as annotations.
+ * @param texts the content of each file that the diagnostics point into, by file name
+ */
 export function printDiagnostics(diagnostics: readonly Diagnostic[], texts: ReadonlyMap<string, string>): void {
   if (process.env['GITHUB_ACTIONS'] === 'true') process.stdout.write(renderAsAnnotations(diagnostics));
   const colour = process.stderr.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
@@ -125,7 +129,8 @@ export function printDiagnostics(diagnostics: readonly Diagnostic[], texts: Read
 }
 
 /**
- * Watches the folder, because editors replace the file, and waits 50 ms, because some of them do so in several steps.
+ * Compiles again whenever the cluster file is saved. It watches the file's folder, because editors save by replacing
+ * the file. It waits 50 ms before it compiles, because some editors save in several steps.
  */
 function watchCluster(options: CompileOptions): void {
   let soon: NodeJS.Timeout | undefined;
@@ -138,7 +143,10 @@ function watchCluster(options: CompileOptions): void {
   });
 }
 
-/** Compiles for a command that needs the files, and prints every mistake. */
+/**
+ * Compiles on behalf of another command that needs generated/ to be current. It prints all diagnostics, but not the
+ * list of changed files, and returns the exit code.
+ */
 export const compileWithBriefOutput = (options: Pick<CompileOptions, 'cluster' | 'out'>): number =>
   runCompilerCommand(() => runCompile({ ...options, brief: true }));
 

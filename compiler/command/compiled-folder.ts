@@ -1,4 +1,4 @@
-/** The compiled folder on the disk: read whole, and replaced whole. */
+/** Reads the compiler's output folder (generated/) from disk, and replaces it as a whole. */
 import {
   cpSync,
   existsSync,
@@ -19,7 +19,10 @@ import { isConfFile } from '../emit/service-folders.ts';
 import { type FoundFile, filesOfLastCompile } from '../stale/difference.ts';
 import { CompilerRefusal } from './command-io.ts';
 
-/** Follows a link in `--out`, because the compiler would otherwise replace the link and not the folder. */
+/**
+ * Returns the absolute path of the output folder (`--out`). It resolves symbolic links, because the compiler would
+ * otherwise replace the link instead of the folder.
+ */
 export function resolveOutFolder({ out, cluster }: { readonly out: string; readonly cluster: string }): string {
   const folder = existsSync(out) ? realpathSync(out) : resolve(out);
   // The compiler replaces the whole folder, so the folder must not hold the repository.
@@ -50,7 +53,10 @@ export const listPathsIn = (out: string, paths: readonly string[]): string =>
     ),
   );
 
-/** Finds everything below `folder` that is not a folder, by path. Reads only files to which the compiler writes. */
+/**
+ * Lists all files below `folder` recursively, by relative path. It reads the content only of paths that are in
+ * `compiled`; all others get `text: null`.
+ */
 export function readCompiledFolder(folder: string, compiled: ReadonlyMap<string, EmittedFile>): Map<string, FoundFile> {
   const found = new Map<string, FoundFile>();
   const visit = (prefix: string): void => {
@@ -80,8 +86,8 @@ export function readCompiledConf(folder: string): string {
 }
 
 /**
- * Names folders beside `out`, on the same disk, so that renames can swap them: the new tree, the old tree, and the tree
- * to delete.
+ * Returns the paths of three temporary folders for replacing `out`: the new output, the old output, and output to be
+ * deleted. They are siblings of `out`, so that they are on the same disk and can be swapped by renaming.
  */
 function swapFolders(out: string): { next: string; previous: string; rubbish: string } {
   const named = (suffix: string): string => join(dirname(out), `.${basename(out)}.${suffix}`);
@@ -131,8 +137,8 @@ export function recoverCompiledFolder(out: string): void {
 }
 
 /**
- * Discards the old tree beside a complete `out`, unless it has the only copy of a file that the compiler did not write.
- * Both trees exist after a kill during the swap, or if somebody restored `out` by other means.
+ * Discards the backup of the old output (`previous`) when `out` exists too, as after a kill during the swap or a manual
+ * restore of `out`. Throws if the backup holds the only copy of a file that the compiler did not write.
  */
 function discardOldTree(out: string, previous: string, rubbish: string): void {
   const written = filesOfLastCompile(readTextIfExists(join(previous, 'cluster.json')));

@@ -10,7 +10,7 @@ import { decodeText } from '../source/decode.ts';
 import { readCompiledConf, readTextIfExists } from './compiled-folder.ts';
 
 export interface ClusterLocation {
-  /** Name of the folder in `clusters/`, in any characters; null for the cluster at the top of the repository. */
+  /** Name of the cluster's folder in `clusters/`, which may hold any characters; null for the top-level cluster. */
   readonly folder: string | null;
   /** The folder's name; for the cluster at the top, the name that its file declares. */
   readonly name: string;
@@ -38,7 +38,7 @@ export function findClusters(top: string): ClusterLocation[] {
     .map(folder => clusterLocation(top, folder));
 }
 
-/** Returns the place of a cluster, also of one that does not exist yet. */
+/** Returns the name and the paths of a cluster in the repository. The cluster need not exist yet. */
 export function clusterLocation(top: string, folder: string | null): ClusterLocation {
   const file = fileOf(top, folder);
   const declares = existsSync(file) ? declaredClusterName(decodeText(readFileSync(file))) : null;
@@ -58,7 +58,7 @@ function fileOf(top: string, folder: string | null): string {
 
 /** Returns the repository's top folder and the cluster's folder if `path` is inside `clusters/`, else null. */
 export function enclosingClusterFolder(path: string): { readonly top: string; readonly folder: string } | null {
-  // The repository itself can lie in a folder named `clusters`.
+  // Walk up only as far as the repository's root, because the repository itself may be inside a folder `clusters`.
   for (let at = resolve(path); !isTop(at) && dirname(at) !== at; at = dirname(at)) {
     const above = dirname(at);
     if (basename(above) === CLUSTERS_FOLDER && isTop(dirname(above)))

@@ -1,4 +1,7 @@
-/** Makes a cluster file from env files that somebody keeps by hand. */
+/**
+ * The `import` command for files: makes a cluster.yaml from hand-maintained env files, an Ansible inventory, or a
+ * topology file of StarGo (another deployment tool for StarRocks).
+ */
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -43,7 +46,10 @@ function runImport(files: readonly string[], { version, ...target }: ImportOptio
   return 0;
 }
 
-/** An inventory may have any name, such as `production`. */
+/**
+ * Whether a file is an Ansible inventory or a StarGo topology rather than an env file. If the name does not tell, the
+ * content decides, because an inventory may have any name, such as `production`.
+ */
 const isTopologyFile = (file: string): boolean =>
   /\.(ya?ml|ini|json)$|(^|[/\\])(hosts|inventory)$/i.test(file) ||
   (!/\.env\b/i.test(basename(file)) && existsSync(file) && statSync(file).isFile() && isTopology(textOf(file)));
@@ -102,7 +108,10 @@ export function writeImportedFile({ text, machines, notes }: ImportSuccess, { ou
 
 const SCHEMAS = ['compiler/cluster.schema.json', '.github/actions/deploy/cluster.schema.json'];
 
-/** Finds the schema of the repository, for editors: `./…` beside the file, `../../…` for a cluster in a folder. */
+/**
+ * Returns the path of cluster.schema.json relative to a cluster file, for the `$schema` comment that editors read. It
+ * begins with `./` for a top-level cluster, and with `../../` for one in `clusters/`.
+ */
 function schemaFor(file: string): string {
   const top = ['.', '..', '../..'].find(above => schemasIn(join(dirname(file), above)).length > 0) ?? '.';
   const [schema = SCHEMAS[0]] = schemasIn(join(dirname(file), top));
@@ -111,7 +120,10 @@ function schemaFor(file: string): string {
 
 const schemasIn = (folder: string): string[] => SCHEMAS.filter(schema => existsSync(join(folder, schema)));
 
-/** Accepts a machine's folder instead of its app.env, and app.env.txt, because Windows hides the `.txt`. */
+/**
+ * Returns the path of the app.env that a command-line argument means. The argument may also be the folder that holds
+ * the file, and the file may be named app.env.txt, because Windows hides the `.txt`.
+ */
 function findAppEnv(given: string): string {
   const candidates = [given, `${given}.txt`, join(given, 'app.env'), join(given, 'app.env.txt')];
   return candidates.find(file => existsSync(file) && !statSync(file).isDirectory()) ?? given;

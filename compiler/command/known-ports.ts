@@ -10,10 +10,10 @@ interface Ports {
 }
 
 /**
- * Returns the cluster.json of the last compile with the ports that the main branch has. A port that was only tried
- * locally and then removed from cluster.yaml must not be kept, because it was never deployed.
+ * Returns the last compile's cluster.json, with its ports replaced by those committed on the main branch. The compiler
+ * reuses earlier ports, and must not reuse one that somebody only tried locally and that was never deployed.
  * @param file path of that cluster.json
- * @param text null if there is none
+ * @param text its content; null if the file does not exist
  */
 export function withMainBranchPorts(file: string, text: string | null): string | null {
   const last = readPreviousClusterJson(text).json as Ports | undefined;
@@ -30,8 +30,8 @@ export function withMainBranchPorts(file: string, text: string | null): string |
 }
 
 /**
- * Whether the ports of the last compile can still change, because the file is outside any repository or in one without
- * a commit. Returns false if git is missing or refuses to answer.
+ * Whether the file is outside any git repository, or in one that has no commit yet. The compiler then treats the ports
+ * in it as never deployed, and may change them. Returns false if git is missing or refuses to answer.
  */
 export function isNeverCommitted(file: string): boolean {
   const folder = dirname(resolve(file));
@@ -42,7 +42,7 @@ export function isNeverCommitted(file: string): boolean {
 
 /** The file as of the newest commit that this branch and the main branch share; null if git has none. */
 function committed(file: string): string | null {
-  // Only a clone has origin/HEAD. The workflows deploy from main.
+  // Fall back to origin/main, from which the workflows deploy: origin/HEAD exists only after `git clone`.
   const shared = git(file, 'merge-base', 'HEAD', 'origin/HEAD') ?? git(file, 'merge-base', 'HEAD', 'origin/main');
   return git(file, 'show', `${shared?.trim() ?? 'HEAD'}:./${basename(file)}`);
 }

@@ -19,7 +19,10 @@ type Settings = Readonly<Record<string, unknown>>;
  */
 const ALLOWED_IN_NPM_CONFIG = new Set(['dry-run', 'hosts', 'service']);
 
-/** Returns the arguments of this process and the flags that npm kept. Ends the process if their meaning is unclear. */
+/**
+ * Returns this process's arguments, plus the flags that `npm run` swallowed because no `--` came before them. Exits
+ * with an error if the meaning of such a flag is unclear.
+ */
 export function argumentsWithNpmFlags(program: Command): string[] {
   const words = process.argv.slice(2);
   if (process.env['npm_lifecycle_event'] === undefined) return words;
@@ -27,8 +30,8 @@ export function argumentsWithNpmFlags(program: Command): string[] {
 }
 
 /**
- * Adds the flags that npm kept, from `env`, to the arguments in `words`.
- * @param ask takes a moment, so it is called only if `env` has something that may be a flag
+ * Returns `words` plus the flags that `npm run` swallowed and passed on as `npm_config_*` variables in `env`.
+ * @param ask reads npm's own configuration; it is slow, so it is called only if `env` may hold a flag
  * @throws what `program.error` throws, after it has printed how to write the command
  */
 export function withNpmFlags(program: Command, words: readonly string[], env: Env, ask: () => Settings): string[] {
@@ -73,7 +76,10 @@ const isNpx = (env: Env): boolean => env['npm_lifecycle_event'] === 'npx';
 
 const PREFIX = 'npm_config_';
 
-/** Name → value. The `--yes` of npx means that npm may install the program, and must not confirm a deploy. */
+/**
+ * Returns the `npm_config_*` variables as pairs of flag name and value. Under npx it omits `--yes`, which there only
+ * lets npm install the program and must not confirm a deploy.
+ */
 const flagsOf = (env: Env): [string, string][] =>
   Object.entries(env)
     .filter(([variable]) => variable.startsWith(PREFIX) && !(isNpx(env) && variable === `${PREFIX}yes`))
@@ -87,8 +93,8 @@ const isTyped = ({ long }: Option, words: readonly string[]): boolean =>
   words.some(word => word === long || word.startsWith(`${long}=`));
 
 /**
- * Whether a flag that npm kept may be a mistyped option: `--dryrun` or `--simulate` must not start a deploy. npm 12
- * refuses unknown flags, so this matters only for older versions.
+ * Whether an unknown flag that npm swallowed may be a mistyped option. `--dryrun` or `--simulate` must not be ignored
+ * and start a real deploy. npm 12 refuses unknown flags itself, so this matters only for older versions.
  */
 function mayBeMistyped(command: Command, name: string, value: string, env: Env): boolean {
   if (value === '' || !(Number.parseInt(env['npm_config_npm_version'] ?? '', 10) < 12)) return false;
@@ -103,8 +109,8 @@ function unknownFlag(command: Command, name: string, env: Env): string {
 }
 
 /**
- * Returns the error with the correct command line. It puts a value that npm separated from its option back in place
- * only if there is no doubt where the value belongs.
+ * Returns the error message for options whose value npm swallowed or split off, with the command line to type instead.
+ * The suggested line includes the user's value only if it is certain which option the value belongs to.
  */
 function unclearFlags(
   command: Command,
@@ -128,7 +134,10 @@ function unclearFlags(
   return `error: npm ${env['npm_config_npm_version'] ?? ''} kept ${names} for itself. Nothing was done. Write two dashes first:\n\n  ${line}`;
 }
 
-/** Returns the command line as the person has to type it; behind `npx PACKAGE`, only that package's part of it. */
+/**
+ * Returns the command line to suggest to the user: `npm run SCRIPT -- …`, or under npx only the part that follows `npx
+ * PACKAGE`.
+ */
 function commandIn(command: Command, env: Env, words: readonly string[]): string {
   if (isNpx(env)) return [command.name(), ...words].join(' ');
   const script = env['npm_lifecycle_event'] ?? command.name();

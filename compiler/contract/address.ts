@@ -46,11 +46,12 @@ export function splitPort(text: string): { readonly host: string; readonly port:
   return { host, port };
 }
 
-/** Returns a host name for a machine that has an address, but no name. */
+/** Makes up a host name from an IP address: `starrocks-10-0-0-1` for `10.0.0.1`. */
 export const syntheticHostName = (address: string): string => `starrocks-${address.replaceAll(/[.:]/g, '-')}`;
 
 /**
- * Returns the machine's folder below generated/. Git on Windows checks out no path with a colon, and no name has a `+`.
+ * Returns a machine's folder below generated/. The colons of an IPv6 address become `+`, because git on Windows cannot
+ * check out a path with a colon. This is reversible, because no address or host name contains a `+`.
  */
 export const hostFolder = (address: string): string => `hosts/${address.replaceAll(':', '+')}`;
 

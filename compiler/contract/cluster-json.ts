@@ -12,7 +12,10 @@ import type {
   SharedDataValues,
 } from '../schema/cluster-yaml.ts';
 
-/** `starrocks-be-1` … are further BE instances of a host, and `starrocks-cn` is its compute node. */
+/**
+ * The name of a Compose service and of its container. `starrocks-be-1` and so on are additional BEs on one host, and
+ * `starrocks-cn` is the host's compute node.
+ */
 export type ServiceName = 'starrocks-fe' | 'starrocks-be' | `starrocks-be-${number}` | 'starrocks-cn' | ToolName;
 
 /** The monitoring tools. */
@@ -27,8 +30,8 @@ export type ToolKind = MonitoringKind | 'haproxy' | 'keepalived';
 export type ToolName = `starrocks-${ToolKind}`;
 
 /**
- * Instance of a BE on its host, from 0. `cn` is the host's compute node: the same program without tablets, which reads
- * data lakes.
+ * Identifies a BE among those of its host, counting from 0. `cn` identifies the host's compute node, which runs the
+ * same program as a BE but holds no tablets, and reads data lakes.
  */
 export type BeIndex = number | 'cn';
 
@@ -40,14 +43,14 @@ export interface BastionAccess extends Omit<SshValues['bastion'], 'host'> {
   readonly host: string;
 }
 
-/** If a host key is null, the committed known_hosts decides. */
+/** How to reach a machine over SSH. If a `host_key` is null, the repository's known_hosts file supplies the key. */
 export interface SshAccess extends Omit<SshValues, 'ssh_host' | 'bastion'> {
   /** The target of the SSH connection: `ssh_host`, or else the machine's address. */
   readonly host: string;
   readonly bastion: BastionAccess | null;
 }
 
-/** A file of a host's folder. `service` is null unless exactly one service mounts the file. */
+/** A file in a host's folder under generated/. `service` is null unless exactly one service mounts the file. */
 export interface CompiledFile {
   readonly path: string;
   readonly sha256: string;
@@ -64,7 +67,7 @@ export interface MountedFolder {
 
 interface Service {
   readonly name: ServiceName;
-  /** Reference with tag or digest, as Compose gets it. */
+  /** The Docker image, with its tag or digest, as it is passed to Compose. */
   readonly image: string;
   /**
    * SHA-256 over the service's rendered Compose entry, its mounted files, and its env without the variables that only
@@ -79,7 +82,7 @@ interface Service {
    * there are none.
    */
   readonly secrets?: Readonly<Record<string, string>>;
-  /** NUMA nodes whose memory it may use, `0,2-3`; absent for all. */
+  /** The NUMA nodes whose memory the container may use, such as `0,2-3`. Absent if it may use all. */
   readonly memory_nodes?: string;
 }
 
@@ -95,24 +98,24 @@ export interface BeService extends Service {
   readonly kind: 'be';
   readonly index: BeIndex;
   readonly ports: BePorts;
-  /** As StarRocks parses it: `80%` or `50G`. */
+  /** The BE's memory limit as written in be.conf, such as `80%` or `50G`. */
   readonly mem_limit: string;
 }
 
-/** A tool in the host's docker-compose.yml. Its container has the same labels as an FE or BE. */
+/** A monitoring or proxy service in the host's docker-compose.yml. Its container has the same labels as an FE or BE. */
 export interface ToolService {
   readonly kind: ToolKind;
   readonly name: ToolName;
   readonly image: string;
-  /** As for an FE or BE, only a changed digest restarts the container. */
+  /** A hash of the tool's configuration. A deploy restarts the container only if this hash changes. */
   readonly digest: string;
-  /** The address that keepalived moves; absent for all other tools. */
+  /** The virtual IP that keepalived moves between machines; absent for all other tools. */
   readonly moving_address?: string;
-  /** The port where it answers. keepalived opens none: HAProxy answers for it, at `moving_address`. */
+  /** The port on which the tool listens. keepalived has no port, so its entry has HAProxy's port on the virtual IP. */
   readonly port: number;
-  /** Its other port, for HTTP; absent if it has none. */
+  /** HAProxy's second port, for HTTP clients; absent for the other tools. */
   readonly http_port?: number;
-  /** Absolute path of its data folder on the machine. `TOOL_DATA_FOLDERS` says where the container mounts it. */
+  /** Absolute path of the tool's data folder on the machine. `TOOL_DATA_FOLDERS` has the path in the container. */
   readonly data: string;
 }
 
@@ -134,13 +137,16 @@ export interface CompiledHost extends Pick<HostValues, 'maintenance' | 'deploy_d
   /** Sorted by path; paths relative to the host's folder. */
   readonly files: readonly CompiledFile[];
   readonly fe: FeService | null;
-  /** By index, the compute node last. */
+  /** The host's BEs, sorted by index, followed by its compute node if it has one. */
   readonly be: readonly BeService[];
-  /** Absent if the host has none. */
+  /** The host's monitoring and proxy services; absent if it has none. */
   readonly tools?: readonly ToolService[];
 }
 
-/** A folder on object storage, and how to log in. The values of `secrets` name environment variables of the run. */
+/**
+ * A location on object storage and its credentials. The values of `secrets` are names of environment variables, which
+ * are read at deploy time.
+ */
 export interface BucketSettings extends Omit<SharedDataValues, 'location'> {
   readonly location: string;
 }
@@ -153,10 +159,10 @@ export interface BackupSettings extends BucketSettings, Pick<BackupValues, 'ever
 
 /** The registry login that is used for each pull. */
 export interface RegistryLogin {
-  /** Host and port as image names have them; `docker.io` for Docker Hub. */
+  /** The registry's host and port, as written in image names; `docker.io` for Docker Hub. */
   readonly registry: string;
   readonly user: string;
-  /** Name of the run's environment variable. */
+  /** Name of the environment variable that holds the registry password at deploy time. */
   readonly password_env: string;
 }
 
@@ -167,21 +173,21 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly version: string;
   readonly master_host: string;
   readonly fe_ports: FePorts;
-  /** The storage volume; absent if BEs hold the data. */
+  /** The object storage of a shared-data cluster; absent if BEs hold the data. */
   readonly shared_data?: BucketSettings;
   /** Where backups go; absent if cluster.yaml declares none. */
   readonly backup?: BackupSettings;
-  /** The StarRocks user as which a run logs in; absent for root. */
+  /** The StarRocks user that a deploy logs in as; absent for root. */
   readonly user?: string;
   /** Name of the environment variable with the user's password; null if root has none. */
   readonly password_env: string | null;
-  /** The run stops before it restarts a node while jobs of StarRocks still run. Absent if it may go on. */
+  /** If false, a deploy stops rather than restart a node while StarRocks jobs are running. Absent otherwise. */
   readonly interrupt_jobs?: false;
   /** Global variables of SQL, by name; absent if cluster.yaml has none. */
   readonly variables?: Readonly<Record<string, string>>;
-  /** The runner sends the machines their images. Absent if they pull them themselves. */
+  /** If true, the deploy sends the Docker images to the machines over SSH. Absent if the machines pull them. */
   readonly images_over_ssh?: true;
-  /** Absent if the machines pull with their own Docker login. */
+  /** The login for pulling images; absent if the machines use their own Docker login. */
   readonly registry_login?: RegistryLogin;
   /**
    * For how long StarRocks waits for a BE that is down before it rebuilds that BE's replicas elsewhere. Absent for 900.
@@ -191,7 +197,10 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly hosts: readonly CompiledHost[];
 }
 
-/** Default of tablet_sched_be_down_tolerate_time_s. */
+/**
+ * How long StarRocks by default waits for a BE that is down before it rebuilds that BE's replicas elsewhere
+ * (tablet_sched_be_down_tolerate_time_s).
+ */
 export const DEFAULT_BE_DOWN_TOLERANCE_SECONDS = 900;
 
 /**
@@ -214,7 +223,7 @@ export const APP_ENV = 'app.env';
 
 const HOURS_PER_UNIT: Readonly<Record<string, number>> = { h: 1, d: 24, w: 7 * 24 };
 
-/** @param period `12h`, `1d` or `1w` */
+/** Converts a backup interval such as `12h`, `1d` or `1w` to seconds. */
 export const backupPeriodSeconds = (period: string): number =>
   Number.parseInt(period, 10) * (HOURS_PER_UNIT[period.slice(-1)] ?? 24) * 3600;
 

@@ -7,7 +7,7 @@ import { jsonField, jsonList } from './unchecked-json.ts';
 
 export type ClusterJsonReading =
   | { readonly cluster: ClusterJson; readonly problems?: never }
-  /** `problems` has at least one sentence. */
+  /** The file is invalid, and `problems` has at least one sentence that says why. */
   | { readonly cluster: null; readonly problems: readonly string[] };
 
 let validateClusterJson: ValidateFunction<ClusterJson> | undefined;
@@ -71,7 +71,10 @@ export type PreviousClusterJson =
 
 const { address, port, fePorts, bePorts } = contract.definitions;
 
-/** Checks only the ports, because an earlier release may have written everything else in another form. */
+/**
+ * The schema for the cluster.json of the previous compile. It checks only the ports, because an earlier release may
+ * have written everything else in another form.
+ */
 const PREVIOUS_PORTS_SCHEMA = {
   type: 'object',
   required: ['format', 'fe_ports', 'hosts'],

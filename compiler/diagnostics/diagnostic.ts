@@ -35,7 +35,7 @@ export interface MessageAndHint {
   readonly hint: string;
 }
 
-/** A diagnostic that has offsets instead of lines and columns. */
+/** An error, warning or notice about cluster.yaml, located by character offsets instead of lines and columns. */
 export interface SourceFinding extends MessageAndHint {
   readonly code: DiagnosticCode;
   readonly at: Span;
@@ -83,7 +83,10 @@ export function toDiagnostics(findings: readonly SourceFinding[], file: string, 
   return mergeSimilarDiagnostics(placed);
 }
 
-/** Messages quote values of the file, which can hold control characters, a login or a megabyte of text. */
+/**
+ * Masks URL passwords in a message, cuts it to 500 characters and replaces control characters. Messages quote values
+ * from cluster.yaml, which can hold any of these, or a megabyte of text.
+ */
 function sanitizeMessage(text: string): string {
   const masked = maskUrlPasswords(text);
   return replaceControlCharacters(masked.length > 500 ? `${masked.slice(0, 499)}…` : masked);
@@ -133,8 +136,8 @@ function mergeSimilarDiagnostics(diagnostics: readonly Diagnostic[]): Diagnostic
 }
 
 /**
- * Pairs each diagnostic with its replacement: the first one gets the lines of all, the others get null. Returns nothing
- * if all of them stay.
+ * Merges a group of similar diagnostics, and returns pairs of original and replacement. The first is replaced by one
+ * that names the lines of all, and the others by null. Returns [] if the group is too small to merge.
  */
 function mergeGroup(alike: readonly Diagnostic[]): (readonly [Diagnostic, Diagnostic | null])[] {
   const [first, ...others] = alike;

@@ -1,7 +1,7 @@
 /**
- * A secret that somebody wrote into cluster.yaml must not also reach the logs. In a malformed line the end of a secret
- * is unknown, so the line is masked from its first secret to its end. The diagnostics do not find every secret: a file
- * that is not valid YAML gets none about them.
+ * Masks secrets in the lines of cluster.yaml that diagnostics quote, so that they do not reach the logs. A line is
+ * masked from its first secret to its end, because in a malformed line the end of a secret is unknown. This module also
+ * searches for secrets itself, because a file that is not valid YAML gets no diagnostics about them.
  */
 
 import { findAlertmanagerSecret } from '../rules/monitoring.ts';
@@ -12,7 +12,9 @@ import type { DiagnosticCode } from './code.ts';
 import type { Diagnostic } from './diagnostic.ts';
 import { maskUrlPasswords } from './sanitize.ts';
 
-/** Returns a line of the file, counted from 1, with stars from its first secret on. */
+/**
+ * A function that returns a line of the file by number (from 1), with `*` in place of everything from its first secret.
+ */
 export type MaskedLineReader = (number: number) => string;
 
 /**
@@ -40,7 +42,7 @@ export function maskSecrets(lines: readonly string[], diagnostics: readonly Diag
 
 const NO_SECRET = Number.POSITIVE_INFINITY;
 
-/** These diagnostics point at a secret, or at its key. */
+/** The codes of diagnostics whose position is a secret, or the key of a secret. */
 const SECRET_CODES: ReadonlySet<DiagnosticCode> = new Set([
   'E_PASSWORD',
   'W_PASSWORD_NAME',
@@ -90,12 +92,12 @@ function secretsMappingLeakStart(line: string): number {
   return starts.find(start => start !== NO_SECRET) ?? NO_SECRET;
 }
 
-/** Skips comments, keys and GitHub expressions, and captures any other word. */
+/** Matches the parts of a YAML line, and captures each word that is not a comment, a key or a `${{ … }}` expression. */
 const VALUE = /(?<=^|\s)#.*|[\w.-]+["']?\s*:(?!\S)|\$\{\{[^}]*\}\}|\$?([^\s"',{}[\]$]+)/g;
 
 /**
- * Returns the offset of the first value that is not a variable name. Where only such names belong, any other value may
- * be the secret itself.
+ * Returns the offset of the first value that is not the name of an environment variable. Under `secrets:` only such
+ * names belong, so any other value may be the secret itself.
  */
 const firstNonVariable = (text: string): number =>
   firstMatch(text, VALUE, ([, word = '-']) => word !== '-' && !isSafeVariableName(word));

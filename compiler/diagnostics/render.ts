@@ -103,7 +103,7 @@ function annotationCommand({
   return `::${severity} ${written}::${escapeData(`${message} ${hint}`)}\n`;
 }
 
-// The runner defines these escapes; without them, a value could end the command and begin another one.
+// Escapes text for a GitHub workflow command. Unescaped, a value could end the command and begin another one.
 const escapeData = (text: string): string =>
   text.replaceAll('%', '%25').replaceAll('\r', '%0D').replaceAll('\n', '%0A');
 const escapeProperty = (text: string): string => escapeData(text).replaceAll(':', '%3A').replaceAll(',', '%2C');

@@ -16,7 +16,7 @@ import {
   storageContainerPath,
 } from './service-folders.ts';
 
-/** A service in the form of Compose, which takes `${NAME}` from .env. */
+/** A service definition for docker-compose.yml. Compose fills in each `${NAME}` in it from .env. */
 export type ComposeService = Readonly<Record<string, unknown>>;
 
 type Services = readonly (readonly [ServiceName, ComposeService])[];
@@ -82,12 +82,12 @@ function settings(host: Host, kind: 'fe' | 'be'): ComposeService {
   };
 }
 
-/** Compose takes `$` as the beginning of a variable, and `$$` as the character. */
+/** Returns `NAME=value` with each `$` doubled, because Compose would read a single `$` as the start of a variable. */
 const escapedVariable = (name: string, value: string): string => `${name}=${value.replaceAll('$', '$$$$')}`;
 
 /**
  * Returns the Compose keys that all containers share.
- * @param prefix of the service's variables in .env
+ * @param prefix begins the names of the service's variables in .env, such as `FE` in `FE_IMAGE`
  */
 function common(name: string, prefix: string): ComposeService {
   return {
@@ -110,8 +110,8 @@ export const leastPrivilegeComposeSettings = (kind: ToolKind, ...capabilities: s
 });
 
 /**
- * Records the NUMA nodes for readers and for the digest. Compose has no key for them and ignores `x-` keys; the deploy
- * applies them.
+ * Returns an `x-memory-nodes` key with the container's NUMA nodes. Compose has no setting for them and ignores the key;
+ * the deploy applies them itself. The key is there for people to read, and so that the service's digest covers it.
  */
 const memoryNodesExtension = (memory_nodes: string | null): ComposeService =>
   memory_nodes === null ? {} : { 'x-memory-nodes': memory_nodes };
@@ -119,7 +119,7 @@ const memoryNodesExtension = (memory_nodes: string | null): ComposeService =>
 function limits(name: string, prefix: string, grace: string, { ulimits, resources }: Host): ComposeService {
   const { nofile: _, nproc: __, ...others } = ulimits;
   return {
-    // An FE exits when it loses its leadership, and relies on a restart.
+    // An FE exits when it loses its leadership, so Docker must restart it.
     restart: 'unless-stopped',
     stop_grace_period: grace,
     mem_limit: `\${${prefix}_CONTAINER_MEMORY}`,
@@ -164,8 +164,8 @@ function feService(host: Host, fe: Fe): ComposeService {
       // `INSTALL PLUGIN` unpacks into this folder, and every FE reads it when it starts.
       `./data/fe/plugins:${STARROCKS_ROOT}/fe/plugins`,
       `${sources.log}:${STARROCKS_ROOT}/fe/log`,
-      // Do not mount this over fe/conf itself: without StarRocks' other files there, the FE fails or works only in
-      // part.
+      // Mount fe.conf's folder outside fe/conf. A mount there would hide StarRocks' other files in that folder, without
+      // which the FE fails or works only in part.
       `./conf/fe:${STARROCKS_ROOT}/run/conf/fe`,
       `./run/bin:${STARROCKS_ROOT}/run/bin:ro`,
       `./starrocks-fe.env:${STARROCKS_ROOT}/run/starrocks-fe.env:ro`,
@@ -174,7 +174,8 @@ function feService(host: Host, fe: Fe): ComposeService {
       ...composeVolumes(fe.files),
     ],
     healthcheck: {
-      // Docker puts the proxy from its client's settings into every container, and curl would ask it for localhost.
+      // Pass `--noproxy`, because Docker copies its client's HTTP proxy settings into every container, and curl would
+      // send the request for localhost to that proxy.
       test: ['CMD', 'curl', '--noproxy', '*', '-f', 'http://localhost:${HTTP_PORT}/api/bootstrap'],
       interval: '10s',
       timeout: '5s',

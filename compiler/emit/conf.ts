@@ -1,5 +1,6 @@
 /*
- * fe.conf and be.conf. Many hosts share a text, because StarRocks itself fills in the values from each host's env file.
+ * Renders fe.conf and be.conf. Many hosts get identical files, because values that differ are written as `${NAME}`,
+ * which StarRocks fills in from each host's env file.
  */
 
 import { isAtLeast } from '../releases/compare.ts';
@@ -10,10 +11,10 @@ import { GENERATED_NOTICE } from './mounted-file.ts';
 /** Seconds that a BE or compute node gets from SIGTERM until Docker kills it. */
 export const BE_STOP_SECONDS = 120;
 
-/** The part of that time that a BE needs to close its storage after its last query has ended. */
+/** Seconds of `BE_STOP_SECONDS` that a BE needs to close its storage after its last query has ended. */
 const EXIT_SECONDS = 20;
 
-/** `loop_count_wait_fragments_finish`: a BE waits for running queries in rounds of 10 s. */
+/** The value of `loop_count_wait_fragments_finish`: how many rounds of 10 s a stopping BE waits for running queries. */
 const BE_STOP_ROUNDS = (BE_STOP_SECONDS - EXIT_SECONDS) / 10;
 
 const HEADER = `# ${GENERATED_NOTICE}
@@ -23,10 +24,13 @@ const HEADER = `# ${GENERATED_NOTICE}
 /** The comment above the user's own lines in a conf file. */
 export const USER_LINES_HEADING = '# From cluster.yaml:';
 
-/** Without it, `CREATE FUNCTION` fails for Java on JDK 18 to 23. */
+/** The JVM option without which `CREATE FUNCTION` fails for Java UDFs on JDK 18 to 23. */
 export const SECURITY_MANAGER_OPTION = ' -Djava.security.manager=allow';
 
-/** The images set no locale, and Java 17 then writes `?` for every character beyond ASCII, also into backups. */
+/**
+ * The JVM option that selects UTF-8. The StarRocks images set no locale, so Java 17 would otherwise write `?` for every
+ * non-ASCII character, even into backups.
+ */
 export const UTF_8_OPTION = ' -Dfile.encoding=UTF-8';
 
 /** Settings that let BEs restart without clients noticing. cluster.yaml may override them. */
@@ -39,7 +43,8 @@ export const RESTART_TUNING = {
 const tuned = (key: keyof typeof RESTART_TUNING): string => `${key} = ${RESTART_TUNING[key]}`;
 
 /**
- * @param java further JVM options; they follow ours, because the JVM uses the last of two that contradict each other
+ * Returns the default text of fe.conf.
+ * @param java the user's JVM options; they come last, because the JVM uses the later of two conflicting options
  * @param release the StarRocks release, which determines the Java version in the image
  */
 const fe = (java: string, release: string): string => `LOG_DIR = \${STARROCKS_HOME}/log
@@ -77,12 +82,18 @@ big_query_log_roll_num = 10
 big_query_log_delete_age = 7d
 `;
 
-/** StarRocks' own be.conf has these too. Without them, Java UDFs and data lake catalogs fail from Java 17 on. */
+/**
+ * The `--add-opens` JVM options from StarRocks' stock be.conf. Without them, Java UDFs and data lake catalogs fail on
+ * Java 17 and later.
+ */
 const ADD_OPENS_OPTIONS = ['java.util', 'java.nio', 'sun.nio.ch']
   .map(name => `--add-opens=java.base/${name}=ALL-UNNAMED`)
   .join(' ');
 
-/** Folders for spilled data below STARROCKS_HOME. A BE deletes everything in its own when it starts. */
+/**
+ * The two possible spill folders, relative to STARROCKS_HOME, each with its comment for be.conf. A BE empties its spill
+ * folder when it starts.
+ */
 const SPILL = {
   'storage/spill': "On the disk of the first storage folder: StarRocks' own place for it is inside the container.",
   'spill/data': 'In the folder that `folders.be_spill` names.',
@@ -115,7 +126,10 @@ sys_log_roll_mode = SIZE-MB-512
 sys_log_roll_num = 10
 `;
 
-/** On Java 11, which the images of 3.3 and 3.4 have, their start_backend.sh ignores JAVA_OPTS. */
+/**
+ * Returns the be.conf variable that holds the JVM options. On Java 11, which the images of StarRocks 3.3 and 3.4 have,
+ * start_backend.sh ignores JAVA_OPTS.
+ */
 const javaVariable = (release: string): string =>
   javaVersionOf(release) === 11 ? 'JAVA_OPTS_FOR_JDK_9_AND_LATER' : 'JAVA_OPTS';
 
@@ -127,8 +141,8 @@ export const splitJavaOptions = (line: string | null | undefined): string[] =>
 const withLeadingBlanks = (line: string | null): string => ['', ...splitJavaOptions(line)].join(' ');
 
 /**
- * Adds the user's own lines from fe_conf or be_conf at the end, sorted, and removes ours with the same key. The rules
- * have refused all keys that a user may not set.
+ * Appends the user's `fe_conf` or `be_conf` lines, sorted, to a default conf text, and removes default lines with the
+ * same key. It checks nothing, because validation has already refused the keys that a user may not set.
  */
 function withOverrides(base: string, overrides: Readonly<Record<string, string>>): string {
   const own = base

@@ -2,11 +2,12 @@ import { toPlainData, type YamlNode } from '../source/node.ts';
 import { sha256 } from './sha256.ts';
 
 /**
- * For each address, a hash of what cluster.yaml declares for that machine. It feeds the "wish" column of digests.txt.
+ * Maps each machine's address to a hash of what cluster.yaml declares for it. digests.txt stores a hash derived from
+ * it, so that a node whose declaration is unchanged is not restarted after an update of this program.
  */
 export type DeclaredDigests = ReadonlyMap<string, string>;
 
-/** Settings of the cluster, and of a machine, that no container of StarRocks reads. */
+/** The keys of cluster.yaml, at the top level and in a host, that affect no StarRocks container. */
 const KEYS_WITHOUT_RESTART = {
   cluster: [
     'hosts',

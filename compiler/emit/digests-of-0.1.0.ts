@@ -5,9 +5,9 @@ import { toV020FileLayout } from './digests-of-0.2.0.ts';
 import { sha256 } from './sha256.ts';
 
 /*
- * The texts of release 0.1.0 that differ from those of this one. With them, the first compile after `migrate` knows the
- * digests of nodes that 0.1.0 has started. Once a release writes files that no longer fit, delete this module: nodes
- * that still have such a digest then restart once.
+ * Reconstructs the files that release 0.1.0 of this program wrote. The first compile after `migrate` can then recognise
+ * the digests of containers that 0.1.0 started, and does not restart them. Delete this module once the current files
+ * can no longer be converted back: nodes that still have such a digest then restart once.
  */
 
 const SCRIPTS: Readonly<Record<string, string>> = {

@@ -2,9 +2,9 @@ import { SECURITY_MANAGER_OPTION, USER_LINES_HEADING, UTF_8_OPTION } from './con
 import { sha256 } from './sha256.ts';
 
 /*
- * Release 0.2.0 hashed whole files, with their comments and order. To keep those digests valid, a file's settings are
- * always hashed in the layout of 0.2.0, whatever the file looks like now. This layout never changes. A later release
- * that writes other settings need not fit them into it: kept-digests.ts keeps the digests of running nodes.
+ * Keeps the service digests of release 0.2.0 of this program valid. That release hashed whole files, including comments
+ * and line order. So a file's settings are always rearranged into the layout of 0.2.0 before hashing, and that layout
+ * must never change. New settings need not be added to it, because kept-digests.ts keeps the digests of running nodes.
  */
 
 /**
@@ -14,7 +14,8 @@ import { sha256 } from './sha256.ts';
 const OWN_SECURITY_OPTIONS = `${SECURITY_MANAGER_OPTION} -Djava.security.policy=\${STARROCKS_HOME}`;
 
 /**
- * Lines that later releases added. They must not change a digest, because releases before 0.3.0 kept no digests.txt.
+ * Conf lines that this program has written only since after release 0.2.0. They are left out of the hash, because
+ * releases before 0.3.0 kept no digests.txt, so their nodes would otherwise get a new digest and restart.
  */
 export const CONF_LINES_ADDED_AFTER_V020: ReadonlySet<string> = new Set([
   'tablet_sched_checker_interval_seconds = 3',
@@ -27,7 +28,7 @@ const CHANGED_SCRIPTS: Readonly<Record<string, string>> = {
   'run/bin/be-entrypoint.sh': '86ca60b724d4313b6771173e8c9fb67eaacaec6128c4ee2e57ca532da375f64b',
 };
 
-/** SHA-256 of texts in 0.2.0, by the SHA-256 of their lines without comments. */
+/** Maps the SHA-256 of a file without its comments to the SHA-256 that the whole file had in release 0.2.0. */
 const WHOLE_TEXTS: Readonly<Record<string, string>> = {
   // fe-entrypoint
   '832044f2574ae0e03446cea5415122f52fae2f9a7d9edeb15b873f4a126ed49c':
@@ -65,7 +66,10 @@ const PROXY_TEXTS: Readonly<Record<string, string>> = {
 const COMPILED = '# Compiled from cluster.yaml: change that file and run `npm run compile`.';
 const CONF = [COMPILED, '# ${NAME} is filled by StarRocks from the env file of this host.', ''];
 
-/** Comments, blank lines and the order of keys in 0.2.0; null for a file without such a form. */
+/**
+ * Returns the layout that release 0.2.0 gave a conf or env file: its comments, blank lines and keys, in order. Returns
+ * null for other files.
+ */
 function layoutOf020(path: string, text: string): readonly string[] | null {
   if (path === 'conf/fe/fe.conf') {
     return [
@@ -111,7 +115,10 @@ function layoutOf020(path: string, text: string): readonly string[] | null {
 
 export const significantLines = (text: string): string[] => text.split('\n').filter(line => !/^\s*(#|$)/.test(line));
 
-/** Returns the settings of an env or conf file in the form of 0.2.0. Keys that it did not have stand at the end. */
+/**
+ * Rearranges an env or conf file into the layout that release 0.2.0 of this program wrote, so that it hashes as it did
+ * then. Keys that 0.2.0 did not have go at the end.
+ */
 export function toV020FileLayout(path: string, text: string): string {
   const form = layoutOf020(path, text);
   if (form === null) return text;
@@ -133,7 +140,7 @@ export function toV020FileLayout(path: string, text: string): string {
   return [...known, ...settings.values(), ...added, ''].join('\n');
 }
 
-/** Returns the hash with which a file enters the digests of the services that mount it. */
+/** Returns the hash of a mounted file, which becomes part of the digest of each service that mounts the file. */
 export function mountedFileDigest(path: string, text: string): string {
   const code = significantLines(text).join('\n');
   const same = CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];

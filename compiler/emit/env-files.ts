@@ -54,7 +54,7 @@ export const renderAppEnv = (cluster: Cluster, host: Host): string =>
     LOCAL_HOST: host.address,
   });
 
-/** Returns the role of an FE: 0 if it founds the cluster, because the addresses are equal, or 1 if it joins. */
+/** Returns FE_INDEX: 0 for the FE on `master_host`, which creates the cluster, and 1 for the FEs that join it. */
 const feIndex = (masterHost: string, localHost: string): 0 | 1 => (masterHost === localHost ? 0 : 1);
 
 export const renderFeEnv = (cluster: Cluster, host: Host, fe: Fe): string =>
@@ -74,7 +74,10 @@ export const renderFeEnv = (cluster: Cluster, host: Host, fe: Fe): string =>
     FE_HEAP_MIB: fe.heap_mib,
   });
 
-/** Such as `/opt/starrocks/be/storage,medium:SSD,capacity:536870912000`. StarRocks reads only path and medium. */
+/**
+ * Returns a BE's `storage_root_path`, such as `/opt/starrocks/be/storage,medium:SSD,capacity:536870912000`. StarRocks
+ * reads only the path and the medium, and ignores the capacity.
+ */
 function storageRootPath(be: Be): string {
   return be.storage
     .map(({ medium, capacity }, position) =>

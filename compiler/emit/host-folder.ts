@@ -49,7 +49,7 @@ export interface EmittedHost {
   readonly files: readonly MountedFile[];
   /** The host's entry for cluster.json. */
   readonly compiled: CompiledHost;
-  /** The digests of its services that the next compile must know. */
+  /** For each service, its current and earlier digests. They go into digests.txt for the next compile. */
   readonly known: readonly (readonly [ServiceName, readonly KnownDigest[]])[];
 }
 
@@ -64,8 +64,8 @@ export function hostEmitter(cluster: Cluster, before: DigestHistory): (host: Hos
 /** Returns a key that is equal for hosts whose mounted files and Compose services differ only in HOST_IP. */
 function hostGroupKey({ master_host }: Cluster, host: Host): string {
   const { address } = host;
-  // These hosts form a group of their own: the files of tools have the address in many places, and the founding FE has
-  // another FE_INDEX.
+  // Give a host a group of its own if it runs monitoring or a proxy, whose files contain the address in many places. Do
+  // the same for `master_host`, whose FE has another FE_INDEX.
   if (toolsOnHost(host).length > 0 || address === master_host) return address;
   return JSON.stringify({ ...host, address: [isNameAddress(address), isIpv6(address)], ssh: null });
 }
@@ -101,7 +101,7 @@ function emitterFor(
   };
 }
 
-/** Returns nothing for a script that no service needs. */
+/** Returns a one-element list with a script under run/bin for these services, or [] if no service needs the script. */
 const script = (name: string, text: string, services: readonly ServiceName[]): MountedFile[] =>
   services.length === 0 ? [] : [{ path: `run/bin/${name}`, text, mode: '0755', services }];
 
@@ -168,7 +168,8 @@ function compiledHost(
       path,
       sha256: path.endsWith('.env') ? sha256(text) : shared.sha256(text),
       mode,
-      // A file that several services mount belongs to none of them: the deploy moves it into place with the first one.
+      // Set `service` only if exactly one service mounts the file. The deploy installs a shared file together with the
+      // first service that it deploys.
       service: services.length === 1 ? (services[0] ?? null) : null,
     }),
   );
@@ -264,15 +265,15 @@ const BY_IPV6: Replacements = [
   ['priority_networks = ${HOST_IP}/32', () => 'priority_networks = ${HOST_IP}/128'],
   [/^address=.*$/m, () => "address='^[0-9a-f]{1,4}(:[0-9a-f]{0,4}){2,7}$'"],
   ['an IPv4 address', () => 'an IPv6 address'],
-  // An address in front of a port, in the shell and in awk.
+  // Put brackets around an IPv6 address that a port follows, in shell code and in awk code.
   [/\$(?:1|HOST_IP|FE_HOST)(?=:\$[A-Z_]+PORT)/g, address => `[${address}]`],
   ['print $1 ":" $2', () => 'print "[" $1 "]:" $2'],
   ['${HOST_IP//./-}', () => '${HOST_IP//:/-}'],
 ];
 
 /**
- * Adapts a start script or conf file to a machine with a host name or an IPv6 address. The originals are written for
- * IPv4, and must stay the same for it, byte for byte.
+ * Rewrites a start script or conf file for a machine whose address is a host name or IPv6. The templates are written
+ * for IPv4, and an IPv4 machine must get them unchanged, byte for byte.
  */
 export function adaptToHostNameOrIpv6(address: string, text: string): string {
   const changes = isNameAddress(address) ? BY_NAME : isIpv6(address) ? BY_IPV6 : [];

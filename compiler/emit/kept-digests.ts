@@ -36,17 +36,17 @@ import { sha256 } from './sha256.ts';
 export interface ContainerChange {
   readonly release: string;
   readonly kind: 'fe' | 'be';
-  /** What the node gains, as a phrase that messages put after "take over": `better JVM options`. */
+  /** What the change gives a node, as a noun phrase for messages, such as `better JVM options`. */
   readonly brings: string;
   /**
-   * A clause that says why the change cannot wait. If it is set, the first deploy after the update restarts the nodes,
-   * and users read the clause in the update, its pull request and the plan. Never remove such an entry, or the nodes
-   * would restart once more.
+   * Set this to force a restart: the first deploy after the update then restarts the nodes. The text is a clause that
+   * says why the change cannot wait, and users read it in the update, its pull request and the plan. Never remove an
+   * entry that has it, or the nodes would restart once more.
    */
   readonly restarts?: string;
 }
 
-/** The newest first. */
+/** All changes of this program that take effect only in a recreated container, the newest first. */
 export const CONTAINER_CHANGES: readonly ContainerChange[] = [
   { release: '0.4.0', kind: 'fe', brings: 'UTF-8 for names in backups' },
   { release: '0.4.0', kind: 'be', brings: 'log files on the machine' },
@@ -71,7 +71,7 @@ export const reasonsToRestart = (name: ServiceName): readonly string[] =>
     release === CONTAINER_CHANGES[0]?.release ? [restarts] : [],
   );
 
-/** The file below generated/ that remembers digests. */
+/** The file in generated/ that records each service's digests (hashes of its configuration) for the next compile. */
 export const DIGESTS_FILE = 'digests.txt';
 
 const RELEASE_LINE_PREFIX = '# Written with the changes of starrocks-ha ';
@@ -81,10 +81,13 @@ const HEADER = `# The digests of containers. With this file, an update of starro
 ${RELEASE_LINE_PREFIX}${CONTAINER_CHANGES[0]?.release}
 `;
 
-/** Returns the changes of this program that generated/ did not have yet. @param files by path below generated/ */
+/**
+ * Returns the entries of `CONTAINER_CHANGES` that are newer than the release that wrote generated/.
+ * @param files the contents of generated/, by path
+ */
 export function containerChangesSince(files: ReadonlyMap<string, string>): readonly ContainerChange[] {
   const known = files.get(DIGESTS_FILE)?.split(RELEASE_LINE_PREFIX)[1]?.split('\n')[0];
-  // Only 0.1.0 wrote no files for monitoring.
+  // Without a release in digests.txt, tell 0.2.0 from 0.1.0 by monitoring/, which 0.1.0 did not write.
   const release = known ?? ([...files.keys()].some(path => path.startsWith('monitoring/')) ? '0.2.0' : '0.1.0');
   const first = CONTAINER_CHANGES.findIndex(change => change.release === release);
   return first < 0 ? CONTAINER_CHANGES : CONTAINER_CHANGES.slice(0, first);
@@ -102,7 +105,7 @@ export interface KnownDigest {
   readonly earlier: boolean;
 }
 
-/** By `ADDRESS SERVICE`. */
+/** The lines of digests.txt for each service. The key is the address and the service name, separated by a blank. */
 export type KnownDigests = ReadonlyMap<string, readonly KnownDigest[]>;
 
 /** The digests of the last compile, and the digests of what cluster.yaml declares now. */
@@ -198,12 +201,16 @@ export function isContainerDigestCurrent(
 }
 
 /**
- * Returns the digest of a service, followed by earlier ones that an edit may bring back.
- * @param files those that the machine with this address mounts
+ * A function that returns the digests of a service on one machine: the current one, then earlier ones that apply again
+ * if an edit of cluster.yaml is reverted.
+ * @param files the files that the machine with this address mounts
  */
 export type KnownDigestsForAddress = (address: string, files: ServiceDigestInputs['files']) => readonly KnownDigest[];
 
-/** Prepares the digests of a service for all machines that differ from this one only in their address. */
+/**
+ * Returns a function that computes a service's current and earlier digests for an address. It serves all machines that
+ * differ from `host` only in their address, so the shared work is done once.
+ */
 export function prepareKnownDigests(
   cluster: Cluster,
   host: Host,
@@ -238,7 +245,8 @@ function prepareWishDigest(
   const { images, fe_ports } = cluster;
   const ports = host.be.find(({ index }) => beServiceName(index) === name)?.ports;
   const others = [nodeKindOfService(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
-  // Build the text of `canonicalJson([wish, ...others])` by hand, to cache its end, which most machines share.
+  // Build the JSON of `[wish, ...others]` in two parts, so that the `others` part, which most machines share, is
+  // cached.
   const end = shared.once('wish', JSON.stringify(others), () => canonicalJson(others).slice(1));
   return address => {
     const wish = wishes.get(address);

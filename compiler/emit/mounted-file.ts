@@ -9,7 +9,10 @@ export interface MountedFile {
   readonly services: readonly ServiceName[];
 }
 
-/** @param services the services that restart when the file changes */
+/**
+ * Describes a non-executable file that containers mount.
+ * @param services the services that restart when the file changes
+ */
 export const mountedFile = (path: string, text: string, ...services: ServiceName[]): MountedFile => ({
   path,
   text,
@@ -17,7 +20,7 @@ export const mountedFile = (path: string, text: string, ...services: ServiceName
   services,
 });
 
-/** Returns the files whose text cluster.yaml holds itself. */
+/** Returns the files to generate for those entries whose content is written inline in cluster.yaml. */
 export const embeddedFileMounts = (files: readonly ContainerFile[], ...services: ServiceName[]): MountedFile[] =>
   files.flatMap(({ source, text }) =>
     text === null ? [] : [mountedFile(source.slice('./'.length), text, ...services)],

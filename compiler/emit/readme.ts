@@ -178,7 +178,7 @@ function movingProxy(cluster: Cluster): (ClientProxy & { readonly address: strin
   return proxy === undefined || proxy.address === null ? null : { ...proxy, address: proxy.address };
 }
 
-/** Returns '' for a cluster without a proxy. */
+/** Returns the README's sentence that lists the HAProxy addresses, or '' for a cluster without a proxy. */
 function proxyText(cluster: Cluster): string {
   const first = firstProxy(cluster);
   if (first === undefined) return '';
@@ -187,7 +187,10 @@ function proxyText(cluster: Cluster): string {
 `;
 }
 
-/** Source: StarRocks' documentation, deployment/deployment_prerequisites. */
+/**
+ * Returns the README's table of ports to open in firewalls. It follows StarRocks' documentation,
+ * deployment/deployment_prerequisites.
+ */
 function portsToOpen(cluster: Cluster): string {
   const { http_port, rpc_port, query_port, edit_log_port } = cluster.fe_ports;
   const fes = cluster.hosts.filter(({ fe }) => fe !== null);
@@ -195,7 +198,7 @@ function portsToOpen(cluster: Cluster): string {
   const [fe, be] = ['FE machines', cluster.shared_data === null ? 'BE machines' : 'CN machines'];
   const ssh = [...new Set(cluster.hosts.map(({ ssh: { port } }) => port))].sort((a, b) => a - b);
   const of = (...names: (keyof BePorts)[]): string => names.map(name => portsOf(bes, name)).join(', ');
-  // The meta port is for the nodes only, not for clients.
+  // `cloud_native_meta_port` must be open only between nodes, so it is left out of the rows for clients.
   const meta = fes[0]?.fe?.conf_ports[META_PORT] ?? [];
   const moving = movingProxy(cluster);
   const rows = table(
@@ -262,7 +265,9 @@ const confPorts = (services: readonly (Fe | Be)[]): string[] => [
   ),
 ];
 
-/** A list names this many machines and counts the others, because the table of machines names all of them. */
+/**
+ * The most machines that a sentence of the README names. It only counts the rest, which the table of machines lists.
+ */
 const MAX_NAMED_HOSTS = 5;
 
 function listed(hosts: readonly Host[]): string {

@@ -44,9 +44,9 @@ export class RenderCache {
   }
 
   /**
-   * Makes a text once for all hosts.
+   * Returns the cached text for this key, and calls `make` only the first time.
    * @param what names the kind of text
-   * @param from with `what`, everything that the text depends on
+   * @param from the rest of the cache key; it must cover everything that the text depends on
    */
   once(what: string, from: string, make: () => string): string {
     return getOrCreate(

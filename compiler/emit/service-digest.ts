@@ -108,7 +108,10 @@ function digestInput(
   return JSON.stringify([definition, mounted]);
 }
 
-/** Fills in the values and makes the folders absolute, as `docker compose config` does: a new deploy_dir counts too. */
+/**
+ * Returns a Compose service with its .env variables filled in and its paths made absolute, as `docker compose config`
+ * does. A change of deploy_dir therefore changes the digest too.
+ */
 const renderDefinition = ({ definition, env, deploy_dir }: ServiceDigestInputs): string =>
   definition
     // Skip `$$`, Compose's escape for a literal `$`: a name after it is not a variable.
@@ -117,8 +120,8 @@ const renderDefinition = ({ definition, env, deploy_dir }: ServiceDigestInputs):
     .replace(/(?<!\\)"\.\//g, () => `"${deploy_dir}/`);
 
 /**
- * Prepares the digest of a service's effective configuration. It ignores the order of settings, and settings that have
- * no effect.
+ * Returns a function that hashes a service's effective configuration for a machine's address. The hash ignores the
+ * order of settings, and settings that have no effect.
  * @param release the StarRocks release, which determines the defaults
  */
 export const effectiveConfigHasher = (of: ServiceDigestInputs, release: string): DigestForAddress =>

@@ -10,7 +10,7 @@ export const starRocksHome = (kind: 'fe' | 'be'): string => `${STARROCKS_ROOT}/$
 /** Path in the container of a BE's own folder for spilled data. */
 export const BE_SPILL_MOUNT = `${STARROCKS_ROOT}/be/spill`;
 
-/** `starrocks-be`, `starrocks-be-1` …, `starrocks-cn` */
+/** Returns the Compose service name of a BE instance: `starrocks-be`, `starrocks-be-1` and so on, or `starrocks-cn`. */
 export const beServiceName = (index: BeIndex): ServiceName =>
   index === 'cn' ? 'starrocks-cn' : index === 0 ? 'starrocks-be' : `starrocks-be-${index}`;
 
@@ -32,8 +32,8 @@ export const storageHostPath = (be: Be, position: number): string =>
   be.storage[position]?.path ?? `./data/${beFolderName(be.index)}/storage`;
 
 /**
- * Returns the folder for a copy of the node's state/. It is beside the data folder, so that a node still knows its
- * cluster after the loss of the system disk.
+ * Returns the folder for a second copy of the node's state/ folder, which records the cluster that the node belongs to.
+ * The copy is beside the data folder, so that it survives the loss of the system disk.
  */
 export const stateCopyFolderBesideData = (data: string): string => `${data}.state`;
 
@@ -42,7 +42,7 @@ export const beStateCopyHostPath = (be: Be): string =>
     ? `./data/${beFolderName(be.index)}/state`
     : stateCopyFolderBesideData(be.storage[0].path);
 
-/** The folders of an FE on the machine, as Compose needs them. */
+/** Returns the paths on the machine from which an FE's metadata, state copy and log folders are mounted. */
 export const feMountSources = ({
   folders: { fe_meta, fe_log },
 }: Host): Readonly<Record<'meta' | 'state' | 'log', string>> => ({

@@ -3,7 +3,8 @@ import { isMachineAddress, stripLeadingZeros } from '../rules/addresses.ts';
 import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
 
 /**
- * The default ports of all services. `SHOW BACKENDS` and others print them after an address, so they may be dropped.
+ * The default ports of all services. A pasted address may end in one, as `SHOW BACKENDS` prints it, and the compiler
+ * then drops the port.
  */
 const DEFAULT_SERVICE_PORTS: ReadonlySet<number> = new Set([
   ...Object.values(schemaDefinitions).flatMap(one =>
@@ -12,7 +13,7 @@ const DEFAULT_SERVICE_PORTS: ReadonlySet<number> = new Set([
   ...Object.values(topLevelSchemas.monitoring.properties.ports.properties).map(port => port.default),
 ]);
 
-/** A machine as `ip address` shows it, or as a URL with a port. */
+/** Matches an address with a network prefix (`10.0.0.5/24`), or a server with an optional `http://` and port. */
 const ADDRESS_FORMS = /^["']*(?:(?<member>[^/]+)\/(?<prefix>\d{1,3})|(?:http:\/\/)?(?<server>[^/]+?)\/?)["',;]*$/;
 
 /**

@@ -27,12 +27,12 @@ import { normalizeValueOfKind, trimDelimiters } from './value-kinds.ts';
 /** A value of cluster.yaml that was not in its canonical spelling (its "clean form"): its place, and that spelling. */
 export interface NormalizedValue {
   readonly at: Span;
-  /** The clean form as YAML, ready to be written into the file. */
+  /** The canonical spelling as YAML, ready to be written into the file. */
   readonly clean: string;
 }
 
 /**
- * Replaces each unambiguous value with its clean form.
+ * Replaces each value whose meaning is unambiguous with its canonical spelling, such as `50G` for `50 GB`.
  * @param root the file after `relocateMisplacedKeys`
  * @returns the new tree, which shares its unchanged nodes with `root`, and the replacements in the order of the file
  */
@@ -43,8 +43,9 @@ export function normalizeValues(root: YamlNode): { root: YamlNode; taken: Normal
 }
 
 /**
- * Adds the replaced characters to the normalized values, except those inside such a value. Both lists must be in the
- * order of the file.
+ * Merges two lists of corrections to cluster.yaml: respelled values, and replaced single characters such as curly
+ * quotes. A character inside a respelled value is dropped, because that value's correction covers it. Both lists must
+ * be sorted by position.
  */
 export function addCharacterReplacements(
   values: readonly NormalizedValue[],
@@ -68,19 +69,24 @@ const LEFT_BY_COPY = '(?:[\\t\\r"\'„‚\\p{Zs}\\p{Cf}\\p{Pi}\\p{Pf}])*';
 const PATH = new RegExp(`^${LEFT_BY_COPY}(?:file://)?(/[^\\s/"'][^\\s"']*?)[,;，；]*${LEFT_BY_COPY}$`, 'u');
 
 class ValueNormalizer {
-  /** By offset, so that a value that several hosts share through an alias is listed once. */
+  /**
+   * The respelled values, keyed by offset, so that a value that several hosts share through an alias is listed once.
+   */
   private readonly forms = new Map<number, NormalizedValue>();
-  /** For the value at each offset: whether all its uses got the same clean form. */
+  /** For each value, by offset: whether all keys that share it through a YAML alias normalized it the same way. */
   private readonly readAs = new Map<number, { readonly first: YamlNode; isAgreed: boolean }>();
   private readonly seen = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
 
-  /** Leaves out a value with an anchor whose uses differ: `30s` is 30 for one key and 30000 for another. */
+  /**
+   * Returns the respelled values in file order. It omits an anchored value that its aliases read differently: `30s` is
+   * 30 under a key in seconds, and 30000 under a key in milliseconds.
+   */
   taken(): NormalizedValue[] {
     const agreed = [...this.forms.values()].filter(({ at }) => this.readAs.get(at.start)?.isAgreed);
     return agreed.toSorted((a, b) => a.at.start - b.at.start);
   }
 
-  /** Records one use of a value, and returns `clean`. */
+  /** Records that `node` was normalized to `clean`, to detect aliases that disagree, and returns `clean`. */
   private used(node: YamlNode, clean: YamlNode): YamlNode {
     if (node.kind !== 'scalar') return clean;
     const before = this.readAs.get(node.at.start);
@@ -154,8 +160,8 @@ class ValueNormalizer {
   }
 
   /**
-   * Leaves an embedded file as it is. A path on the machine loses its `file://`, and the quotes and blanks that copying
-   * left around it.
+   * Normalizes an entry of `fe_files` or the like. Inline file content stays as it is. A path on the machine loses its
+   * `file://`, and the quotes and blanks that copying left around it.
    */
   private file(node: ScalarNode, name: string): YamlNode {
     // A value that ends in a line break may be a file's content, such as a list of folders, and so is not read as a

@@ -13,7 +13,7 @@ export type PlainYamlValue =
   | readonly PlainYamlValue[]
   | { readonly [key: string]: PlainYamlValue };
 
-/** Tells whether the schema takes a single value as it is. */
+/** Whether the schema accepts a scalar exactly as it is written, without normalization. */
 export function matchesSchemaAsWritten(value: unknown, reference: SchemaNode): boolean {
   const schema = resolveSchemaRef(reference);
   const types = schemaTypes(schema);
@@ -55,7 +55,10 @@ export function normalizeScalar(node: ScalarNode, reference: SchemaNode): PlainY
   return types.includes('object') ? mappingIn(text, schema) : undefined;
 }
 
-/** Tells whether a key without a value is an empty mapping, as `fe_conf:` is after its last line was deleted. */
+/**
+ * Whether a key with this schema may be left without a value, which then means an empty mapping. `fe_conf:` looks like
+ * that after its last line is deleted.
+ */
 export const allowsEmptyMapping = (schema: SchemaNode): boolean =>
   schema.type === 'object' && JSON.stringify(schema.default) === '{}';
 
@@ -65,7 +68,10 @@ export function parseAsSchemaValue(text: string, reference: SchemaNode): PlainYa
   return normalizeScalar(node, reference) ?? (matchesSchemaAsWritten(text, reference) ? text : undefined);
 }
 
-/** Returns the kind of value (`x-kind`) that reads a numeric key. */
+/**
+ * Returns the kind of value (`x-kind`) whose grammar parses a numeric key. Without an `x-kind` in the schema, it is
+ * `limit` if -1 is allowed, and `whole` otherwise.
+ */
 export const valueKindOfNumericKey = ({ 'x-kind': kind, minimum }: SchemaNode): string =>
   kind ?? (minimum === -1 ? 'limit' : 'whole');
 
@@ -104,7 +110,7 @@ function singleValue(value: string | number | boolean, text: string, schema: Sch
     : undefined;
 }
 
-/** Words for `fe: follower`, as alternatives of a pattern. */
+/** The words that are accepted in place of `follower` under `fe`, as alternatives of a regular expression. */
 export const FOLLOWER_WORDS = 'yes|on|true|fe|frontend|voter';
 
 function wordIn(text: string, schema: SchemaNode): string | undefined {
@@ -117,9 +123,9 @@ function wordIn(text: string, schema: SchemaNode): string | undefined {
 
 /** Reads a list from one text, whose entries have blanks, commas or semicolons between them. */
 function listIn(text: string, item: SchemaNode): PlainYamlValue | undefined {
-  // Refuse a text with a comment, which in a block scalar would become part of the list.
+  // Refuse a text that contains a `#` comment: in a YAML block scalar, its words would become entries of the list.
   if (isNoneWord(text) || /(^|\s)#/.test(text)) return undefined;
-  // StarRocks writes `/disk1,medium:SSD;/disk2`.
+  // Do not split at the comma before `medium:` or `capacity:`, because StarRocks writes `/disk1,medium:SSD;/disk2`.
   const parts = text
     .replaceAll(/,\s*(medium|capacity)\s*:\s*/gi, (_, key: string) => `,${key.toLowerCase()}:`)
     .split(/[\s;]|,(?!(?:medium|capacity):)/)

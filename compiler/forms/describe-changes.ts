@@ -12,21 +12,22 @@ const oneLine = (text: string): string => replaceControlCharacters(text.trim().r
 const named = (text: string): string => (text === '' ? 'nothing' : text.trim() === '' ? 'a blank' : oneLine(text));
 
 /**
- * Returns a value as it was written and its clean form, each on one line. Long ones are cut around their first
- * difference, and a secret is masked.
+ * Returns a value as the user wrote it and in its canonical spelling, each on one line. Long values are shortened
+ * around their first difference, and secrets are masked.
  * @param text the whole file
- * @param width the characters that both may have together
+ * @param width the most characters that both may have together
  */
 export function valueBeforeAndAfterFormatting(
   text: string,
   { at, clean }: NormalizedValue,
   width: number,
 ): readonly [written: string, clean: string] {
-  // Show the value only if it has an underscore like a variable name: a single word in capitals may be a password.
+  // Mask a possible secret, unless it is clearly a variable name. That needs an underscore, because a single word in
+  // capitals may be a password.
   const isName = isSafeVariableName(clean) && clean.includes('_');
   if (!isName && mayBeSecret(text, at)) return ['***', '***'];
   const written = text.slice(at.start, at.end);
-  // Name the character, because printed it would look the same as its replacement.
+  // Describe a non-ASCII character by its name, because in print it would look the same as its replacement.
   if (/^[^ -~]$/u.test(written)) {
     const { name } = describeCharacter(written);
     return [name.length + named(clean).length <= width ? name : (/U\+\w+/.exec(name)?.[0] ?? name), named(clean)];
@@ -56,7 +57,10 @@ function cutAtDifference(a: string, b: string, width: number): readonly [string,
   return [shownA, cut(restB, width - shownA.length)];
 }
 
-/** @param context the most characters before the difference that are shown */
+/**
+ * Returns the offset from which to show two texts, so that their first difference is visible.
+ * @param context the most characters to show before the difference
+ */
 function startOfDifference(a: string, b: string, context: number): number {
   let same = 0;
   while (same < a.length && a.charAt(same) === b.charAt(same)) same += 1;
@@ -67,7 +71,10 @@ function startOfDifference(a: string, b: string, context: number): number {
 
 const cut = (text: string, width: number): string => (text.length > width ? `${text.slice(0, width - 1)}…` : text);
 
-/** Says in one line of 80 columns which value was read in its clean form, or returns null if there is none. */
+/**
+ * Returns an 80-column message that shows the first value that the compiler respelled, and counts the others. Returns
+ * null if there is none.
+ */
 export function summarizeNormalized(taken: readonly NormalizedValue[], text: string): string | null {
   const [first] = taken;
   if (first === undefined) return null;

@@ -23,8 +23,8 @@ const DESCRIPTIVE_KEYWORDS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Derives the schema for editors from the strict one. It also accepts every other form that the compiler reads, and the
- * former names of keys. The compiler reports the remaining mistakes.
+ * Derives the JSON schema for editors from the compiler's strict schema. The result also accepts the alternative
+ * spellings that the compiler normalizes, and the former names of keys. The compiler reports the remaining mistakes.
  */
 export const editorSchema = (keys: KeysSchema): Json => ({
   ...withForms(keys),

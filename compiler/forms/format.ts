@@ -17,14 +17,16 @@ export interface FormatPass {
 export type FormatResult =
   /** The new text compiles, and means the same as the file if that compiled. It may be identical to the file. */
   | { readonly outcome: 'proven'; readonly text: string; readonly steps: readonly FormatPass[] }
-  /** The errors point into `text`: the file for `fails`, and its clean form for `would fail`. */
+  /**
+   * The file does not compile (`fails`), or would not after formatting (`would fail`). `text` is the failing version.
+   */
   | { readonly outcome: 'fails' | 'would fail'; readonly text: string; readonly errors: readonly Diagnostic[] }
   /** The file compiles, but formatting would change its meaning. */
   | { readonly outcome: 'would differ' };
 
 /**
- * Writes each value in its clean form, and each machine of a range as an entry of its own. Comments, order, layout and
- * line ends stay. The outcome is `proven` only after the compiler has read the new text.
+ * Rewrites each value of cluster.yaml in its canonical spelling, and expands address ranges into one entry per machine.
+ * Comments, order, layout and line ends stay. The outcome is `proven` only if the new text compiles.
  * @param propose makes the new text, which is then checked
  */
 export function formatClusterYaml(input: Parameters<typeof readCluster>[0], propose = cleanForm): FormatResult {

@@ -1,6 +1,7 @@
 /**
- * The grammar of each kind of value: the forms in which people write it, and the clean form that each of them means. A
- * form matches the whole text. It never joins two numbers or words, and drops only characters that carry no meaning.
+ * Grammars for the kinds of values in cluster.yaml, such as sizes and durations. Each lists the spellings ("forms")
+ * that people write, and converts them to the canonical spelling ("clean form"). A form matches the whole text. It
+ * never joins two numbers or words, and drops only characters that carry no meaning.
  */
 
 import { ENV_NAME_PATTERN } from '../rules/secret-detection.ts';
@@ -11,9 +12,9 @@ const mebi = 1024;
 const KIB_PER_UNIT: Readonly<Record<string, number>> = { K: 1, M: mebi, G: mebi ** 2, T: mebi ** 3 };
 
 /**
- * Writes an amount of memory or disk as StarRocks reads it: a whole number of the largest unit that needs no fraction.
+ * Converts an amount of memory or disk to StarRocks' spelling: a whole number with `T`, `G` or `M`.
  * @param unit `K`, `M`, `G`, `T`, or '' for bytes
- * @param accepts some keys take only some units
+ * @param accepts tells whether the key allows a spelling, because some keys allow only some units
  */
 function normalizeSize(amount: string, unit: string, accepts: (text: string) => boolean): string | undefined {
   const kibibytes = Number(amount) * (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024);
@@ -29,7 +30,7 @@ function normalizeSize(amount: string, unit: string, accepts: (text: string) => 
 const amountInBytes = (amount: string, unit: string): number =>
   multiplyDecimal(amount, (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024) * 1024);
 
-/** Multiplies a decimal number without the error of binary fractions, in which 1.1 hours are no whole seconds. */
+/** Multiplies a decimal number given as text, without floating-point error: 1.1 hours must be exactly 3960 seconds. */
 function multiplyDecimal(amount: string, factor: number): number {
   const [whole = '', fraction = ''] = amount.split('.');
   return (Number(whole + fraction) * factor) / 10 ** fraction.length;
@@ -51,7 +52,7 @@ export const caseInsensitivePattern = (pattern: string): string =>
 
 const DURATION_PART = `(?:(?:[0-9]+(?:\\.[0-9]+)?|\\.[0-9]+) *(?:${caseInsensitivePattern(durations.map(([unit]) => unit).join('|'))}))`;
 
-/** `5m`, `1h30m`, `90 seconds`. */
+/** Matches a duration such as `5m`, `1h30m` or `90 seconds`. */
 const durationPattern = `${DURATION_PART}(?: *${DURATION_PART})*`;
 const duration = new RegExp(`^ *${durationPattern} *$`);
 
@@ -66,8 +67,8 @@ export function parseDurationMs(text: string): number | undefined {
 }
 
 /**
- * Writes a duration as a whole number of hours, days, weeks or years.
- * @param accepts some keys take only some units
+ * Converts a duration to a whole number of hours, days, weeks or years.
+ * @param accepts tells whether the key allows a spelling, because some keys allow only some units
  */
 function normalizePeriod(text: string, accepts: (text: string) => boolean): string | undefined {
   // Refuse a capital `M` as ambiguous: it may mean months as well as minutes.
@@ -86,7 +87,10 @@ function normalizePeriod(text: string, accepts: (text: string) => boolean): stri
 
 type FormReader = (groups: readonly string[], accepts: (text: string) => boolean) => string | undefined;
 
-/** A pattern that matches the whole text, which editors use too, and the function that returns its clean form. */
+/**
+ * One accepted spelling of a value: a pattern for the whole text, and a function that converts a match to the canonical
+ * spelling. The schema for editors uses the pattern too.
+ */
 type Form = readonly [pattern: string, read: FormReader];
 
 const number = '([0-9]+(?:\\.[0-9]+)?)';
@@ -110,8 +114,8 @@ const size: readonly Form[] = [
 ];
 
 /**
- * Whether a bare number may be the KiB that `free` prints. Taken as bytes, such a number is below 3 GiB for machines of
- * up to 3 TiB, and hardly ever a whole number of MiB.
+ * Whether a memory size without a unit may be in KiB, as `free` prints it, rather than in bytes. For machines of up to
+ * 3 TiB, such a number is below 3 * 2^30, and hardly ever a multiple of 2^20.
  */
 const mayBeKibibytes = (count: number): boolean => count < 3 * 2 ** 30 && count % 2 ** 20 !== 0;
 
@@ -161,7 +165,7 @@ const kinds = {
       ([count = ''], accepts) => (mayBeKibibytes(Number(count)) ? undefined : normalizeSize(count, '', accepts)),
     ],
   ],
-  /** An amount to the byte. */
+  /** A size that is converted to an exact number of bytes. */
   bytes: [...withUnit, '([0-9]+) *[Bb]'].map(
     (pattern): Form => [
       pattern,
@@ -217,7 +221,7 @@ const kinds = {
     ],
   ],
   location: [
-    // Keep the slashes: two are followed by a server, and three mean the server in Hadoop's own configuration.
+    // Leave an HDFS URL as it is: `hdfs://` is followed by a server, and `hdfs:///` means Hadoop's default server.
     ['((?:web)?hdfs://.*|viewfs://.*)', ([place = '']) => place],
     [
       '([A-Za-z0-9]+):/+([^\\s"\'\\\\/][^\\s"\'\\\\]*)',
@@ -232,7 +236,7 @@ const kinds = {
   /** CPUs or NUMA nodes, as Docker takes them. */
   cpuset: [listOf('[0-9]+(?: *- *[0-9]+)?', / *([,-]) */g)],
   servers: [listOf('[A-Za-z0-9_.:-]+', / *(,) */g)],
-  /** A user, and perhaps a group. */
+  /** A numeric user id with an optional group id, such as `1000:1000`. */
   owner: [['([0-9]+)(?: *: *([0-9]+))?', ([user, group]) => (group === undefined ? user : `${user}:${group}`)]],
   registry: [
     [
@@ -250,8 +254,8 @@ const forms: ReadonlyMap<string, readonly Form[]> = new Map(Object.entries(kinds
 const formRegExps = new Map<string, RegExp>();
 
 /**
- * Patterns for the quotes, commas and blanks that a value copied from another format has around it. A variable name may
- * have only blanks: with the others, the text may be the secret itself.
+ * Returns patterns for the stray quotes, commas and blanks before and after a pasted value. Around a variable name only
+ * blanks are allowed, because a quoted text may be the secret itself rather than its name.
  */
 const delimiterPatterns = (kind: string): readonly [before: string, behind: string] =>
   kind === 'variable' ? ['\\s*', '\\s*'] : ['[\\s"\']*', '[\\s"\',;]*'];
@@ -264,9 +268,9 @@ export const trimDelimiters = (text: string, kind = ''): string =>
 const MAX_VALUE_LENGTH = 1000;
 
 /**
- * Reads a text that a person wrote for a value of this kind.
- * @param accepts tells whether the key takes a clean form
- * @returns the clean form, or undefined if the text is not clear
+ * Converts a value as a person wrote it to its canonical spelling, such as `50 GB` to `50G` for the kind `size`.
+ * @param accepts tells whether the key allows a canonical spelling
+ * @returns undefined if the text is ambiguous, or not of this kind
  */
 export function normalizeValueOfKind(
   kind: string,

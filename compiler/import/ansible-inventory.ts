@@ -19,7 +19,10 @@ import {
   roleFromWord,
 } from './server.ts';
 
-/** In an inventory, a variable such as `user` is not the login: a playbook may mean anything by it. */
+/**
+ * Inventory variables that look like SSH settings but lack the `ansible_` prefix, such as `user`. The import does not
+ * read them as the login, because a playbook may use them for anything.
+ */
 const PLAYBOOK_VARIABLES: ReadonlySet<string> = new Set(
   Object.values(SSH_KEY_SYNONYMS).flatMap(names => names.filter(name => !name.startsWith('ansible_'))),
 );
@@ -118,9 +121,12 @@ const GENERIC_GROUP_NAME = /^(front|back|master|leader|follower|compute)/i;
 interface RoleGroup {
   readonly group: InventoryGroup;
   readonly role: ImportedRole;
-  /** The other words of its name: `prod_` for `prod_fe`, `fe_prod` and `prod.frontends`. */
+  /**
+   * The words of the group's name apart from the role, which identify the cluster: `prod_` for `prod_fe`, `fe_prod` and
+   * `prod.frontends`.
+   */
   readonly cluster: string;
-  /** True if some of these words follow the role, where they may mean something else: `fe_proxy`, `be_old`. */
+  /** True if other words follow the role in the name. They may then name no cluster, as in `fe_proxy` or `be_old`. */
   readonly hasSuffix: boolean;
   /**
    * How surely the group belongs to StarRocks: `starrocks` if its name or an ancestor's says so, `common` if its name
@@ -136,7 +142,7 @@ function roleGroup(group: InventoryGroup): RoleGroup[] {
     .filter(word => !FILLER.test(word));
   const ofRoles = words.filter(word => roleFromWord(word) !== undefined);
   const roles = ofRoles.flatMap(word => roleFromWord(word) ?? []);
-  // `fe_observer` is a kind of FE.
+  // If the name has two FE roles, as `fe_observer` does, take the more specific one.
   const [role, other] = roles.length === 2 && roles.every(isFeRole) ? roles.filter(one => one !== 'fe') : roles;
   if (role === undefined || other !== undefined || machinesOfGroups([group]).size === 0) return [];
   const others = words.filter(word => !ofRoles.includes(word));
@@ -196,7 +202,7 @@ function onlyCluster(all: readonly RoleGroup[]): string | undefined {
   const ofFes = all.filter(({ role }) => isFeRole(role));
   // `[master]` may belong to another program, so it identifies the cluster only if no other FE group does.
   const fes = ofFes.some(({ role }) => role !== 'leader') ? ofFes.filter(({ role }) => role !== 'leader') : ofFes;
-  // `scale_fe` beside `fe` is no cluster of its own.
+  // Ignore a group whose prefix only extends another's: `scale_fe` beside `fe` is not a second cluster.
   const [first, ...others] = fes.filter(
     one => !fes.some(({ cluster }) => cluster !== one.cluster && one.cluster.startsWith(cluster)),
   );
@@ -205,7 +211,10 @@ function onlyCluster(all: readonly RoleGroup[]): string | undefined {
   return first?.cluster;
 }
 
-/** Refuses an FE group that spans several clusters, as it may for a playbook that runs on one cluster at a time. */
+/**
+ * Throws if an FE group contains the FEs of several clusters. Inventories have such groups when their playbook is run
+ * on one cluster at a time.
+ */
 function refuseClustersWithin(chosen: readonly RoleGroup[], named: readonly RoleGroup[]): void {
   const fes = chosen.filter(({ role }) => isFeRole(role));
   for (const { group } of fes) {
@@ -221,7 +230,10 @@ function refuseClustersWithin(chosen: readonly RoleGroup[], named: readonly Role
 
 const OWNER_CONFIDENCE = ['common', 'likely', 'starrocks'];
 
-/** Refuses a group that adds machines to a role which a more clearly named group already defines. */
+/**
+ * Throws if a vaguely named group, such as `backend`, has machines that a clearly named group of the same role, such as
+ * `starrocks_be`, lacks. Those machines may belong to another program.
+ */
 function refuseRivals(chosen: readonly RoleGroup[], all: readonly RoleGroup[]): void {
   const isWhole = ({ role }: RoleGroup): boolean => role === 'fe' || !isFeRole(role);
   for (const one of chosen) {
@@ -229,8 +241,8 @@ function refuseRivals(chosen: readonly RoleGroup[], all: readonly RoleGroup[]): 
       if (other === one || kindOf(other) !== kindOf(one) || !isWhole(other)) return false;
       const isClearer = OWNER_CONFIDENCE.indexOf(other.owner) > OWNER_CONFIDENCE.indexOf(one.owner);
       if (chosen.includes(other)) return isClearer || (one.owner === 'common' && one.role === 'leader');
-      // A `scale_` group is no rival: StarRocks' own playbooks use `scale_fe` and `scale_be` for machines yet to be
-      // added.
+      // A `scale_` group causes no conflict: StarRocks' own playbooks list machines that are yet to be added in
+      // `scale_fe` and `scale_be`.
       return isClearer && isWholeCluster(other.cluster, all) && !other.cluster.endsWith('scale_');
     });
     const [rival] = clearer;

@@ -14,7 +14,7 @@ export interface EnvFile {
 
 const assignment = /^\s*(?:(?:export|set)\s+)?([A-Z][A-Z0-9_]*)\s*=\s*(?:(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?|(.*))$/;
 
-/** In a shell and in Compose, a `#` within a word is part of it. */
+/** Removes a trailing comment. As in a shell and in Compose, a `#` inside a word does not begin one. */
 const withoutComment = (text: string): string => ` ${text}`.replace(/\s#.*$/, '').trim();
 
 const kinds: readonly (readonly [keys: RegExp, kind: string])[] = [
@@ -22,14 +22,15 @@ const kinds: readonly (readonly [keys: RegExp, kind: string])[] = [
   [/_(PORT|NUM|INDEX)$/, 'whole'],
 ];
 
-/** Reads addresses and numbers as the compiler does, so that two forms of one value agree. */
+/** Converts an address or number to its canonical spelling, so that two spellings of one value compare as equal. */
 function normalizeEnvValue(key: string, text: string): string {
   const kind = kinds.find(([keys]) => keys.test(key))?.[1];
   return (kind === undefined ? undefined : normalizeValueOfKind(kind, normalizeToAscii(text))) ?? text;
 }
 
 /**
- * Replaces look-alike characters in the key, the `=` and the quotes. The value may be in any language, and keeps them.
+ * Replaces Unicode look-alikes of ASCII in a line's key, `=` and quotes. It leaves them in the value, which may be in
+ * any language.
  */
 const normalizePunctuation = (line: string): string =>
   line
@@ -69,15 +70,15 @@ export interface EnvValueInFile {
   readonly implied?: boolean;
 }
 
-/** Returns the values that the files give to any of the keys. A key without a value has its default. */
+/** Returns the values that the files give to any of the keys. An empty value counts as not set. */
 export const envValuesInFiles = (files: readonly EnvFile[], ...keys: readonly string[]): EnvValueInFile[] =>
   files.flatMap(({ file, values }) =>
     keys.flatMap(key => (values[key] === undefined || values[key] === '' ? [] : [{ file, key, value: values[key] }])),
   );
 
 /**
- * Returns the value that all claims share, or undefined if there are no claims.
- * @param problems gets a sentence with the first two files that disagree, and their values
+ * Returns the first of the values, which should all be equal, or undefined if there are none.
+ * @param problems receives a sentence about the first two files that disagree, with their values
  */
 export function consistentEnvValue(all: readonly EnvValueInFile[], problems: string[]): string | undefined {
   const [first] = all;

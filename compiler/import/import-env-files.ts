@@ -21,11 +21,11 @@ interface TextFile {
 
 /** The env files of a host that somebody keeps by hand. */
 export interface HostEnvFiles {
-  /** KAFKA_HOST, DEFAULT_REPLICATION_NUM, MASTER_HOST, LOCAL_HOST. */
+  /** The host's app.env, with KAFKA_HOST, DEFAULT_REPLICATION_NUM, MASTER_HOST and LOCAL_HOST. */
   readonly app: TextFile;
   /**
-   * starrocks-fe.env, starrocks-be.env, starrocks-be-1.env … beside it. If there are none, the host has an FE and a BE
-   * with the default ports.
+   * The env files of the host's services: starrocks-fe.env, starrocks-be.env, starrocks-be-1.env and so on. If there
+   * are none, the import assumes an FE and a BE with the default ports.
    */
   readonly services: readonly TextFile[];
 }
@@ -33,7 +33,7 @@ export interface HostEnvFiles {
 interface Machine {
   readonly app: EnvFile;
   readonly fe: EnvFile | null;
-  /** By index. */
+  /** The env files of the machine's BEs, in the order of their instance numbers. */
   readonly be: readonly EnvFile[];
   readonly fe_env: ContainerEnv;
   readonly be_env: ContainerEnv;
@@ -167,7 +167,9 @@ function addressesOf(machines: readonly Machine[], master: string | undefined, p
   return machines.map(({ app }) => app.values['LOCAL_HOST'] ?? '');
 }
 
-/** A machine without env files of services has an FE and a BE. */
+/**
+ * Returns the file in which the machine's FE and its BE were found. A machine with only an app.env gets both from it.
+ */
 const originsOf = ({ app, fe, be }: Machine): NodeOrigins => ({ fe: (fe ?? app).file, be: (be[0] ?? app).file });
 
 function entryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): PlainMapping {

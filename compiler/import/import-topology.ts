@@ -27,8 +27,9 @@ export const isTopology = (text: string): boolean =>
   isIniInventory(text) || /^\s*(fe_servers|hosts|children)\s*:/m.test(text);
 
 /**
- * Turns a topology of StarGo, or an Ansible inventory with groups for FEs and BEs, into a cluster.yaml.
- * @param out the file that the text is for, as hints name it
+ * Converts an Ansible inventory with groups for FEs and BEs, or a topology file of StarGo (another deployment tool for
+ * StarRocks), into a cluster.yaml.
+ * @param out the path of the cluster file to write; it appears only in hints
  */
 export function importTopology(text: string, version: string | null, out = 'cluster.yaml'): ImportResult {
   try {
@@ -45,15 +46,16 @@ export function importTopology(text: string, version: string | null, out = 'clus
 const TITLE = 'Imported from a file that does not say everything: check version, data folders and settings.';
 
 /**
- * Returns the inventory of Ansible in a text, or the servers of its topology of StarGo.
- * @throws ImportError if it is neither
+ * Parses a file to import. Returns an `AnsibleInventory` for an Ansible inventory in INI or YAML, and the list of
+ * servers for a topology file of StarGo (another deployment tool for StarRocks).
+ * @throws ImportError if the file is neither
  */
 export function readTopology(
   written: string,
   ledger: ImportedKeyTracker,
   out: string,
 ): AnsibleInventory | ImportedServer[] {
-  // A web page has no-break spaces where the file had blanks.
+  // Replace no-break spaces, which a text copied from a web page has instead of blanks.
   const text = written.replaceAll('\u00a0', ' ');
   if (isIniInventory(text)) return readIniInventory(text, ledger);
   const root = readYaml(text, out);
@@ -61,7 +63,8 @@ export function readTopology(
 }
 
 /**
- * Reads every value as text, as in an INI inventory. The key of cluster.yaml that gets a value decides its type later.
+ * Parses YAML with every scalar as a string, as in an INI inventory. A value gets its type later, from the key of
+ * cluster.yaml that it is imported into.
  */
 function readYaml(text: string, out: string): PlainMapping {
   const { root } = parseClusterYaml(text);

@@ -13,7 +13,7 @@ export interface InventoryGroup {
   readonly listedBelow: Set<string>;
   /** Ordered by precedence, the highest first. */
   readonly variables: SourceSetting[];
-  /** Its `ansible_group_priority`. */
+  /** The group's `ansible_group_priority`. Among groups of equal depth, the variables of the higher priority win. */
   priority: number;
 }
 
@@ -69,7 +69,7 @@ export class AnsibleInventory {
       const place = { part: 'the machines', machine: name };
       const machine = this.machines.get(name) ?? { groups: new Set(), variables: [] };
       if (port !== undefined) {
-        // Ansible takes the port behind a name only where it first meets the machine.
+        // Ansible reads the port in `name:port` only at the first mention of a machine.
         if (!this.machines.has(name)) machine.variables.push(...this.ledger.enter(place, { ansible_port: port }));
         else if (!machine.variables.some(({ name, text }) => name === 'ansible_port' && text === port))
           throw new ImportError(
@@ -83,7 +83,10 @@ export class AnsibleInventory {
     }
   }
 
-  /** Returns all groups of a machine. In Ansible the deepest wins, then the highest priority, then the last name. */
+  /**
+   * Returns all groups of a machine in Ansible's order of precedence for variables: the most deeply nested first, then
+   * by highest priority, then in reverse order of name.
+   */
   groupsOf({ groups }: InventoryMachine): InventoryGroup[] {
     return withAncestorGroups([...groups, this.group('all')]).toSorted(
       (a, b) => depthOf(b) - depthOf(a) || b.priority - a.priority || (a.name < b.name ? 1 : -1),
@@ -92,8 +95,8 @@ export class AnsibleInventory {
 }
 
 /**
- * Returns the groups and all that are reachable from them. Iterating a set also visits what is added meanwhile, each
- * group once.
+ * Returns the groups with all their ancestors or descendants. One loop suffices, because iterating a Set also visits
+ * the entries that are added meanwhile, each once.
  */
 function reachableGroups(groups: Iterable<InventoryGroup>, way: 'parents' | 'children'): InventoryGroup[] {
   const all = new Set(groups);
@@ -112,7 +115,8 @@ export const machinesOfGroups = (groups: Iterable<InventoryGroup>): Set<string> 
   new Set(withDescendantGroups(groups).flatMap(({ machines }) => [...machines]));
 
 /**
- * Returns the length of the longest path up to `all`. The number of ancestors bounds it, in case groups form a cycle.
+ * Returns a group's depth: the length of its longest chain of parents up to the group `all`. The search stops at the
+ * number of ancestors, in case groups form a cycle.
  */
 function depthOf(group: InventoryGroup): number {
   const most = withAncestorGroups([group]).length;

@@ -4,14 +4,14 @@ import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts'
 export interface SourceSetting {
   /** The part of the file, for the user: `global`, `fe_servers`, `the group be`. */
   readonly part: string;
-  /** The machine within that part, or null if the part speaks of all its machines. */
+  /** The machine that the setting is for, or null if it applies to all machines in its part of the file. */
   readonly machine: string | null;
   readonly name: string;
   /** True for a line of fe.conf or be.conf. */
   readonly isConf: boolean;
-  /** null for a list or a mapping. */
+  /** The value as text; null if it is a list or a mapping. */
   readonly text: string | null;
-  /** Only for a list of texts. */
+  /** The entries of the value, if it is a list of strings. */
   readonly items?: readonly string[];
 }
 
@@ -25,7 +25,10 @@ export class ImportedKeyTracker {
   private readonly unused = new Set<SourceSetting>();
   private readonly notes = new Set<string>();
 
-  /** Registers the keys of a mapping, and the lines below its `config`. */
+  /**
+   * Records each key of a mapping as not yet imported, and returns them. The entries under a `config` key are recorded
+   * one by one, as lines of fe.conf or be.conf.
+   */
   enter(place: Place, keys: PlainMapping): SourceSetting[] {
     const given = (name: string, value: unknown, isConf: boolean): SourceSetting => {
       const isList = Array.isArray(value) && value.every(item => typeof item === 'string');
@@ -41,8 +44,9 @@ export class ImportedKeyTracker {
   }
 
   /**
-   * Reads a setting. The first with one of the names wins; later ones count as imported only if their value is equal.
-   * @param read returns undefined for a value that cluster.yaml cannot take
+   * Returns the value of the first setting that has one of the names, and marks it as imported. Later settings with
+   * those names are marked too, but only if they have the same value.
+   * @param read converts the text; it returns undefined for a value that cluster.yaml cannot take
    */
   take<T>(
     from: readonly SourceSetting[],

@@ -57,7 +57,8 @@ export class HostEntryBuilder {
     const user = this.ledger.take(all, SSH_KEY_SYNONYMS.user, text => parseAsSchemaValue(text, SSH.user)) ?? 'root';
     const port = this.ledger.take(all, SSH_KEY_SYNONYMS.port, text => parseAsSchemaValue(text, SSH.port)) ?? 22;
     const isRoot = user === 'root';
-    // Any user but root needs sudo, so a setting that turns it off stays unused and is reported.
+    // The import always turns sudo on for a user other than root. So leave a setting that turns it off unread, which
+    // reports it to the user as not imported.
     this.ledger.take(
       all,
       SSH_KEY_SYNONYMS.sudo,
@@ -101,8 +102,8 @@ export class HostEntryBuilder {
     const [first] = instances;
     if (first === undefined) return { be: 'none' };
     const { ports, be_conf, ...be } = first;
-    // Use the short form only if it cannot leak settings: a host's `be_conf` applies to all its BEs and its compute
-    // node.
+    // Write the BE's ports and conf at the level of the host only if no other node would inherit them: a host's
+    // `be_conf` applies to all its BEs and to its compute node.
     const isAlone = bes.length === 1 && (cn === undefined || Object.keys(be_conf).length === 0);
     if (isAlone) return { be: withoutEmptyValues(be), ports, be_conf };
     return { be: { count: bes.length, instances: instances.map(withoutEmptyValues) } };
@@ -131,8 +132,8 @@ export class HostEntryBuilder {
   }
 
   /**
-   * Returns the folder of the first BE. Those of further BEs are derived from it, so any that differ are reported as
-   * not imported.
+   * Returns the log or spill folder of the first BE. cluster.yaml derives the folders of further BEs from it, so a
+   * further BE's folder that differs from the derived one is reported as not imported.
    */
   private folderOfBes(
     [first, ...others]: readonly ImportedServer[],
@@ -145,7 +146,7 @@ export class HostEntryBuilder {
     return folder;
   }
 
-  /** Returns the lines that `fe_conf` or `be_conf` takes. */
+  /** Returns a server's conf lines, without those whose key `fe_conf` or `be_conf` would refuse. */
   private conf({ settings }: ImportedServer, kind: 'fe' | 'be'): PlainMapping {
     const all = settings.filter(({ isConf }) => isConf);
     // Keep `run_mode: shared_data`, so that the compiler refuses it and says what to write. Dropping it would silently

@@ -6,7 +6,7 @@ export const isPlainMapping = (value: unknown): value is PlainMapping =>
 
 export const asPlainMapping = (value: unknown): PlainMapping => (isPlainMapping(value) ? value : {});
 
-/** Leaves out the keys that say nothing: those without a value, and those with an empty mapping. */
+/** Returns a mapping without the keys whose value is undefined or an empty mapping. */
 export const withoutEmptyValues = (keys: PlainMapping): PlainMapping =>
   Object.fromEntries(
     Object.entries(keys).filter(([, value]) =>

@@ -19,9 +19,8 @@ export function isIniInventory(text: string): boolean {
 }
 
 /**
- * Reads an inventory as Ansible's plugin `ini` does. Unlike there, `;` may begin a comment behind a group or a machine.
- * @throws ImportError for a line that Ansible does not read either. A line may hold a password, so only its number is
- * shown.
+ * Parses an INI inventory as Ansible does, except that `;` may also begin a comment after a group or a machine.
+ * @throws ImportError for a line that Ansible refuses too. It shows only the number, as a line may hold a password.
  */
 export function readIniInventory(text: string, ledger: ImportedKeyTracker): AnsibleInventory {
   const inventory = new AnsibleInventory(ledger);
@@ -132,6 +131,6 @@ export function readYamlInventory(root: PlainMapping, ledger: ImportedKeyTracker
   return inventory;
 }
 
-/** Ansible wants a mapping, but people also write one name, or a list. */
+/** Returns the entries under `hosts` or `children`. Ansible wants a mapping, but people also write a name or a list. */
 const members = (written: unknown): [name: string, keys: unknown][] =>
   [written || []].flat().flatMap(one => (isPlainMapping(one) ? Object.entries(one) : [[String(one), '']]));

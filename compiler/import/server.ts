@@ -1,6 +1,9 @@
 import type { SourceSetting } from './ledger.ts';
 
-/** `fe` is an FE of which the file does not say more; `leader` founds the cluster. */
+/**
+ * The role of a server in an imported file. `fe` is an FE whose exact role the file does not give. `leader` becomes
+ * `master_host`, the FE that creates the cluster.
+ */
 export type ImportedRole = 'fe' | 'leader' | 'follower' | 'observer' | 'be' | 'cn';
 
 /** A node of StarRocks in the file of another tool. */
@@ -9,7 +12,7 @@ export interface ImportedServer {
   readonly address: string;
   /** The part of the file that gives it this role: `fe_servers`, `group be`. */
   readonly origin: string;
-  /** Its own settings, then those that it shares with others. */
+  /** The server's own settings, followed by those that it shares with other servers. */
   readonly settings: readonly SourceSetting[];
 }
 

@@ -1,4 +1,4 @@
-/** The one writer of cluster.yaml for env files, topologies, inventories and running clusters. */
+/** Writes the cluster.yaml for every kind of import: from env files, topologies, inventories and running clusters. */
 
 import { Document, isPair, isScalar, parseDocument, type Scalar, visit } from 'yaml';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
@@ -15,7 +15,7 @@ import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { lineNumberAt } from '../source/span.ts';
 import { asPlainMapping, isPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
 
-/** Where the import found each kind of node of a machine: `group fe`, `SHOW BACKENDS`. */
+/** Where the import found a machine's FE, BE and CN, as text for the user, such as `group fe` or `SHOW BACKENDS`. */
 export type NodeOrigins = Readonly<Partial<Record<'fe' | 'be' | 'cn', string>>>;
 
 export interface FoundHost {
@@ -26,7 +26,7 @@ export interface FoundHost {
 
 /** The cluster that an import found. A value is undefined if the source does not have it. */
 export interface FoundCluster {
-  /** The sentence at the top of the file: its source, and what that source cannot tell. */
+  /** The opening comment of cluster.yaml. It says where the import came from, and which settings that source lacks. */
   readonly title: string;
   readonly name?: string | undefined;
   readonly version: string | null;
@@ -53,7 +53,7 @@ export interface ImportSuccess {
 
 export interface ImportFailure {
   readonly text: null;
-  /** At least one sentence. */
+  /** Why the import failed, in at least one sentence. */
   readonly problems: readonly string[];
   /** The text that does not compile, if the import got as far as writing one. */
   readonly draft?: string;
@@ -62,7 +62,10 @@ export interface ImportFailure {
 
 export type ImportResult = ImportSuccess | ImportFailure;
 
-/** Writes a cluster.yaml and compiles it. A setting that the compiler refuses is left out and named. */
+/**
+ * Renders an imported cluster as cluster.yaml, and checks that the text compiles. An optional setting that the compiler
+ * refuses is left out and listed in the notes.
+ */
 export const writeClusterYaml = (found: FoundCluster): ImportResult =>
   writeUntilItCompiles(
     found,
@@ -201,7 +204,7 @@ const machinesOf = ({ hosts, master_host }: Cluster, found: FoundCluster): Impor
     return { address, nodes: nodes.join(', ') };
   });
 
-/** Keys whose lines at a host are merged with those in `defaults`. */
+/** Keys whose entries in a host are merged with the entries in `defaults`, instead of replacing them all. */
 const MERGED_KEYS: ReadonlySet<string> = new Set([
   'ports',
   'fe_conf',
@@ -287,7 +290,7 @@ function appliesToHost(key: string, { fe, be, cn }: PlainMapping): boolean {
 const withoutSharedLines = (lines: PlainMapping, shared: PlainMapping): PlainMapping =>
   Object.fromEntries(Object.entries(lines).filter(([name]) => !Object.hasOwn(shared, name)));
 
-/** A line below a key of a host, such as `fe_conf`, or below that key of one of its instances. */
+/** One `name: value` entry under a key such as `fe_conf`, in a host or in one of its BE instances. */
 interface SettingLine {
   readonly key: string;
   readonly name: string;
@@ -296,11 +299,14 @@ interface SettingLine {
 
 const KEYS_WITH_LINES = /^((fe|be)_(conf|env|secrets)|folders|ulimits)$/;
 
-/** Whether an import may drop the line: the cluster keeps its machines, its data and its kind of storage without it. */
+/**
+ * Whether an import may drop a setting that does not compile. It may if the cluster keeps its machines, its data and
+ * its kind of storage without the setting.
+ */
 const isOptionalSetting = ({ key, name }: SettingLine): boolean =>
   KEYS_WITH_LINES.test(key) && (key === 'folders' ? name.endsWith('_log') : name !== 'run_mode');
 
-/** Takes some lines out of the entry of a host, also those of its instances. */
+/** Removes the settings that match `isTaken` from a host's entry and its BE instances, and returns both parts. */
 function extractSettingLines(
   entry: PlainMapping,
   isTaken: (line: SettingLine) => boolean,
@@ -324,7 +330,10 @@ function extractSettingLines(
 
 const orTrue = (keys: PlainMapping): PlainMapping | true => Object.keys(keys).length === 0 || keys;
 
-/** Replaces each secret by the name of a variable of the run, because cluster.yaml is in git. */
+/**
+ * Moves each secret of a host to `fe_secrets` or `be_secrets`, with the name of an environment variable in place of its
+ * value, because cluster.yaml is committed to git.
+ */
 function withSecretsAsVariables(entry: PlainMapping): PlainMapping {
   const { rest, taken } = extractSettingLines(
     entry,
@@ -335,7 +344,7 @@ function withSecretsAsVariables(entry: PlainMapping): PlainMapping {
   return withoutEmptyValues({ ...rest, fe_secrets: variables('fe'), be_secrets: variables('be') });
 }
 
-/** Returns a sentence for the FEs and one for the BEs, if they have secrets. */
+/** Returns notes that tell the user which environment variables to set for the secrets of the FEs and of the BEs. */
 const secretNotes = (entries: readonly PlainMapping[]): string[] =>
   (['fe', 'be'] as const).flatMap(kind => {
     const variables = new Set(entries.flatMap(entry => Object.values(asPlainMapping(entry[`${kind}_secrets`]))));

@@ -18,9 +18,9 @@ type ClusterJsonKey = 'version' | 'master_host' | 'fe_ports' | 'password_env';
  */
 export interface Cluster extends Omit<ClusterValues, ReplacedClusterKey>, Pick<ClusterJson, ClusterJsonKey> {
   readonly name: string;
-  /** null if BEs hold the data. */
+  /** The object storage of a shared-data cluster; null if BEs hold the data. */
   readonly shared_data: BucketSettings | null;
-  /** null if there are no backups. */
+  /** Where and how often backups are made; null if there are none. */
   readonly backup: BackupSettings | null;
   /** The StarRocks user for deploys. */
   readonly user: string;
@@ -29,7 +29,7 @@ export interface Cluster extends Omit<ClusterValues, ReplacedClusterKey>, Pick<C
       ClusterValues['images'][Name]
     >;
   };
-  /** null if the deploy does not log in to a registry. */
+  /** The login for pulling images; null if the deploy does not log in to a registry. */
   readonly registry_login: RegistryLogin | null;
   /** In the order of cluster.yaml. */
   readonly hosts: readonly Host[];
@@ -40,9 +40,9 @@ type ReplacedHostKey = 'ssh' | `${'fe' | 'be'}_${'conf' | 'files' | 'secrets'}`;
 export interface Host extends Omit<HostValues, ReplacedHostKey>, Pick<CompiledHost, 'address' | 'ssh'> {
   readonly fe: Fe | null;
   readonly be: readonly Be[];
-  /** null except on the monitoring host. */
+  /** The settings of Prometheus, Alertmanager and Grafana; null if this host does not run them. */
   readonly monitoring: MonitoringSettings | null;
-  /** null on a host that runs no HAProxy. */
+  /** The settings of HAProxy; null if this host does not run it. */
   readonly proxy: ClientProxy | null;
 }
 
@@ -54,7 +54,7 @@ export interface ClientProxy extends Omit<ClientsValues, 'hosts'> {
 
 /** Prometheus, Alertmanager and Grafana, which run on one host of the cluster. */
 export interface MonitoringSettings extends Pick<MonitoringValues, 'ports' | 'retention'> {
-  /** Without an alertmanager.yml among these files, alerts are sent nowhere. */
+  /** The files that Alertmanager mounts. If none of them is alertmanager.yml, alerts are sent nowhere. */
   readonly alertmanager_files: readonly ContainerFile[];
 }
 
@@ -69,11 +69,11 @@ export interface ContainerFile {
 }
 
 interface Service {
-  /** Container limit in bytes, 0 for none. */
+  /** The container's memory limit in bytes; 0 for no limit. */
   readonly container_memory: number;
-  /** Checked lines of the conf file, by key. */
+  /** The validated settings to add to fe.conf or be.conf, by key. */
   readonly conf: Readonly<Record<string, string>>;
-  /** Ports that only the conf file opens, by name. */
+  /** Extra ports that a setting of the conf file opens, such as `arrow_flight_port`, by the setting's name. */
   readonly conf_ports: Readonly<Record<string, number>>;
   readonly files: readonly ContainerFile[];
   /** Maps each secret variable of the container to the environment variable of the run that holds its value. */
@@ -88,17 +88,20 @@ export interface Fe extends Service {
 export interface Be extends Service {
   readonly index: BeIndex;
   readonly ports: BePorts;
-  /** As StarRocks parses it: `80%` or `50G`. */
+  /** The BE's memory limit as written in be.conf, such as `80%` or `50G`. */
   readonly mem_limit: string;
   readonly cpuset: string | null;
-  /** NUMA nodes, `0,2-3`. */
+  /** The NUMA nodes whose memory the BE may use, such as `0,2-3`; null for all. */
   readonly memory_nodes: string | null;
   /**
-   * Holds at least one folder. `path` is null for the default folder under deploy_dir; `capacity` is in bytes, null for
-   * the whole disk.
+   * The BE's data folders, at least one. `path` is null for the default folder under deploy_dir. `capacity` is in
+   * bytes, and null for the whole disk.
    */
   readonly storage: readonly Storage[];
-  /** Absolute paths on the machine; null for the folder in deploy_dir, or on the disk of the first data folder. */
+  /**
+   * The BE's log and spill folders, as absolute paths on the machine. If null, logs go into deploy_dir, and spilled
+   * data into the first data folder.
+   */
   readonly folders: { readonly log: string | null; readonly spill: string | null };
 }
 

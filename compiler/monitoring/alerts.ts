@@ -8,7 +8,10 @@ const HEADER = `# ${GENERATED_NOTICE}
 # severity "critical": somebody must act now. "warning": today.
 `;
 
-/** The series that exists only while Prometheus has both the targets and these rules. */
+/**
+ * The name of a recorded metric that exists only while Prometheus has loaded both the scrape targets and the alert
+ * rules. The dashboard uses it to tell "no alerts" from "no monitoring".
+ */
 export const RULES_LOADED_METRIC = 'cluster:starrocks_targets:count';
 
 /** Returns monitoring/alerts.yml, rules for Prometheus. */
@@ -36,11 +39,11 @@ ${expr.replace(/^/gm, '          ')}
 
 interface AlertRule {
   readonly name: string;
-  /** `critical`: somebody must act now. `warning`: today. */
+  /** `critical` means that somebody must act now, and `warning` that somebody should act today. */
   readonly severity: 'critical' | 'warning';
-  /** PromQL; it may have several lines. */
+  /** The alert's condition in PromQL. It may have several lines. */
   readonly expr: string;
-  /** How long `expr` must hold, as Prometheus writes it. */
+  /** How long `expr` must be true before the alert fires, as a Prometheus duration such as `5m`. */
   readonly for: string;
   /** A sentence that says what happened. Prometheus fills in `{{ … }}`. */
   readonly summary: string;

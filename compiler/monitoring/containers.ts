@@ -39,7 +39,7 @@ const dataOf = (kind: MonitoringKind): string => `./data/${kind}:${TOOL_DATA_FOL
 const prometheus = (address: string, { ports, retention }: MonitoringSettings): ComposeService => ({
   command: [
     '--config.file=/etc/prometheus/prometheus.yml',
-    // New rules and targets need no restart.
+    // Let Prometheus reload changed files by itself, so that new rules and targets need no restart.
     '--config.auto-reload',
     `--storage.tsdb.path=${TOOL_DATA_FOLDERS.prometheus}`,
     `--storage.tsdb.retention.time=${retention}`,
@@ -68,7 +68,7 @@ export const sendsAlerts = ({ alertmanager_files }: MonitoringSettings): boolean
 const alertmanagerFiles = (monitoring: MonitoringSettings): readonly ContainerFile[] =>
   sendsAlerts(monitoring) ? monitoring.alertmanager_files : [NO_RECEIVER_CONFIG, ...monitoring.alertmanager_files];
 
-/** Alertmanager does not start without a receiver. */
+/** A fallback alertmanager.yml that discards all alerts, because Alertmanager does not start without a receiver. */
 const NO_RECEIVER_CONFIG: ContainerFile = {
   target: CONFIG,
   source: './files/alertmanager/conf/alertmanager.yml',
@@ -79,8 +79,8 @@ receivers: [{ name: nobody }]
 };
 
 /**
- * Listens only on the host's cluster address, because Prometheus and Alertmanager have no login. Links in notifications
- * begin with the external URL.
+ * Returns the flags that make Prometheus or Alertmanager listen only on the host's own address, because neither has a
+ * login. The external URL is the base of the links in notifications.
  */
 const listen = (address: string, port: number): string[] => [
   `--web.listen-address=${hostPort(address, port)}`,
@@ -100,7 +100,7 @@ const grafana = (address: string, { ports }: MonitoringSettings): ComposeService
     GF_AUTH_DISABLE_LOGIN_FORM: 'true',
     GF_AUTH_BASIC_ENABLED: 'false',
     GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION: 'true',
-    // The machine may have no way to the internet.
+    // Turn off everything that calls the internet, which the machine may not be able to reach.
     GF_PLUGINS_PREINSTALL_DISABLED: 'true',
     GF_ANALYTICS_REPORTING_ENABLED: 'false',
     GF_ANALYTICS_CHECK_FOR_UPDATES: 'false',
@@ -117,8 +117,8 @@ const grafana = (address: string, { ports }: MonitoringSettings): ComposeService
 const PROVISIONING = '/etc/grafana/provisioning';
 
 /**
- * Returns the files that these containers mount. A file without a service is read again whenever it changes, so it
- * restarts nothing.
+ * Returns the files that Prometheus, Alertmanager and Grafana mount. A change of a file restarts the service that is
+ * named with it. The other files are reloaded without a restart.
  */
 export function monitoringMounts(cluster: Cluster, { address, monitoring }: Host): MountedFile[] {
   if (monitoring === null) return [];

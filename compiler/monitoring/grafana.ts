@@ -5,7 +5,7 @@ import { sha256 } from '../emit/sha256.ts';
 
 export interface PanelQuery {
   readonly expr: string;
-  /** `{{label}}` stands for the value of a label. */
+  /** The name of each series in the legend. Grafana replaces `{{label}}` with the value of that label. */
   readonly legend?: string;
 }
 
@@ -15,7 +15,7 @@ interface Panel {
   /** Shown when the mouse is over the title. */
   readonly description: string;
   readonly queries: readonly PanelQuery[];
-  /** Prometheus answers with one value for each series, and not with their history. */
+  /** True if the panel asks Prometheus only for the current value of each series, not for its history. */
   readonly instant: boolean;
   readonly options: object;
   readonly fieldConfig: { readonly defaults: object; readonly overrides: readonly object[] };
@@ -110,8 +110,8 @@ const LEGENDS = {
 };
 
 /**
- * Draws lines over time, from 0 up.
- * @param of.colors of the lines with these legends; Grafana chooses those of all others
+ * Returns a panel that draws lines over time, with an axis that starts at 0.
+ * @param of.colors fixed colours by legend text; Grafana chooses the colours of all other lines
  */
 export const timeSeriesPanel = (
   of: PanelTexts & {
@@ -154,16 +154,16 @@ const override = (name: string, properties: Readonly<Record<string, unknown>>): 
 
 interface Column {
   readonly title: string;
-  /** In pixels. The columns without it share what is left. */
+  /** The column's width in pixels. Columns without a width share the remaining space. */
   readonly width?: number;
   /** The background colour of a cell, by its value. */
   readonly colors?: Readonly<Record<string, Color>>;
 }
 
 /**
- * Shows the labels of each series as a row.
- * @param of.columns by label
- * @param of.sortedBy the title of a column
+ * Returns a table panel with one row per series, and the series' labels as columns.
+ * @param of.columns the columns to show, by label name
+ * @param of.sortedBy the title of the column to sort by
  */
 export const labelTablePanel = (
   of: PanelTexts & {
@@ -204,8 +204,8 @@ function columnOverride({ title, width, colors = {} }: Column): object {
 }
 
 /**
- * Draws a bar for each series: green while it is 1, red while it is 0.
- * @param of.query must find something: Grafana shows "Data does not have a time field" otherwise, whatever noValue says
+ * Returns a timeline panel with a bar for each series: green while its value is 1, red while it is 0.
+ * @param of.query must return a series, or Grafana shows "Data does not have a time field" whatever `noValue` says
  */
 export const upDownTimelinePanel = (of: PanelTexts & { readonly query: PanelQuery }): Panel => ({
   type: 'state-timeline',
@@ -229,9 +229,9 @@ export const upDownTimelinePanel = (of: PanelTexts & { readonly query: PanelQuer
 });
 
 export interface DashboardRow {
-  /** In Grafana's units of 30 pixels. */
+  /** The row's height, in Grafana's grid units of 30 pixels. */
   readonly height: number;
-  /** Side by side, each as wide as the others. */
+  /** The row's panels, which are shown side by side with equal widths. */
   readonly panels: readonly Panel[];
 }
 
@@ -241,7 +241,7 @@ interface Dashboard {
   readonly title: string;
 
   readonly rows: readonly DashboardRow[];
-  /** A variable that chooses among the values of a label. */
+  /** A drop-down at the top of the dashboard that filters by the values of a label. */
   readonly choice?: { readonly name: string; readonly label: string; readonly values: string };
   readonly link: { readonly title: string; readonly uid: string };
 }

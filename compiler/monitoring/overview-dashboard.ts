@@ -21,8 +21,9 @@ export function overviewDashboard({ name, backup }: Cluster): string {
   const leader = of('node_info', { type: 'is_master' });
   const firing = (labels: Readonly<Record<string, string>> = {}): string =>
     of('ALERTS', { alertstate: 'firing', ...labels });
-  // The table takes the host from the label `backend`, because an alert about a leaving BE has no `host`; an IPv6
-  // address has brackets there. It groups alerts, because a disk alert fires once for each disk.
+  // The table of alerts takes the host from the label `backend`, because an alert about a BE that is being removed has
+  // no label `host`. This pattern strips the port, and the brackets of an IPv6 address. The table also groups the
+  // alerts, because a disk alert fires once for each disk.
   const hostOfBackend = String.raw`\\[?([^\\]]+)\\]?:[0-9]+`;
   const repairs = `sum by (cluster) (${of('starrocks_fe_scheduled_pending_tablet_num', { type: 'REPAIR' })} + ${of('starrocks_fe_scheduled_running_tablet_num', { type: 'REPAIR' })})`;
   const wrong = `count by (cluster, severity, alertname, host, service) (label_replace(${firing()}, "host", "$1", "backend", "${hostOfBackend}"))`;
@@ -86,7 +87,8 @@ export function overviewDashboard({ name, backup }: Cluster): string {
             description:
               "Repairs that the leader has queued or runs, from release 3.5.6 on. It queues none that no BE can take: SHOW PROC '/statistic' counts all unhealthy tablets.",
             query: {
-              // Only the leader reports repairs. It may report 0 while a BE is down, and that must not look healthy.
+              // Show no value without a leader, which alone reports repairs. Also hide a 0 while a BE is down, because
+              // it would look healthy.
               expr: `(${repairs} > 0 or ${repairs} unless on (cluster) ${of('up', { role: 'be' })} == 0) and on (cluster) ${leader}`,
             },
             steps: { yellow: 1 },

@@ -14,7 +14,7 @@ import {
   isEphemeralPort,
 } from './names.ts';
 
-/** The ports in cluster.yaml, without any defaults. */
+/** The input of port allocation: the ports that cluster.yaml sets explicitly, without any defaults filled in. */
 export interface PortRequest {
   readonly fe: Partial<Record<FePortName, Located<number> | undefined>>;
   readonly hosts: readonly HostRequest[];
@@ -43,7 +43,7 @@ interface InstanceRequest {
 
 export interface AllocatedPorts {
   readonly fe: FePorts;
-  /** For each host of the request, in its order: the ports of each of its BEs, in that order. */
+  /** The ports of each BE, indexed first by host and then by BE, both in the order of the request. */
   readonly be: readonly (readonly BePorts[])[];
   readonly findings: readonly SourceFinding[];
 }
@@ -51,9 +51,9 @@ export interface AllocatedPorts {
 /** A port of a machine, and the service that uses it. */
 interface Claim {
   readonly port: number;
-  /** As StarRocks calls it in the conf file. */
+  /** The name of the port's setting in the conf file, such as `be_port`. */
   readonly name: string;
-  /** Such as `the FE` or `BE 1`. */
+  /** The service that uses the port, as messages name it: `the FE` or `BE 1`. */
   readonly owner: string;
   readonly origin: 'written' | 'allocated' | 'default';
   readonly at: Span;
@@ -173,7 +173,8 @@ function recordOf<Name extends FePortName | BePortName>(
 const origins = { written: '', allocated: ', as allocated before', default: ', the default' } as const;
 
 function collision(address: string, first: Claim, second: Claim): SourceFinding {
-  // Point to a port that the user wrote, and to the later one if both are in the file: only these can be changed there.
+  // Report the error at a port that is written in cluster.yaml, because the user can change it there. If both ports are
+  // written, choose the later one.
   const swap = first.origin === 'written' && (second.origin !== 'written' || first.at.start > second.at.start);
   const [culprit, other] = swap ? [first, second] : [second, first];
   return {

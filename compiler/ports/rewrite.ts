@@ -10,10 +10,13 @@ export interface WantedPorts {
   readonly be: readonly { readonly address: string; readonly index: BeIndex; readonly ports: Partial<BePorts> }[];
 }
 
-/** Values to write over a mapping of the file. A `ReadonlyMap` holds the entries of a list that change, by position. */
+/**
+ * Port numbers to write into cluster.yaml, nested as in the file. An object stands for a YAML mapping. A `Map` stands
+ * for a YAML list, and holds only the items that change, by index.
+ */
 type Tree = number | { readonly [key: string]: Tree } | ReadonlyMap<number, Tree>;
 
-/** The file has a form that cannot be edited in place, such as an alias that other hosts share. */
+/** Thrown if ports cannot be written into cluster.yaml in place, for example into an alias that other hosts share. */
 class Unplaceable extends Error {}
 
 /**
@@ -113,7 +116,7 @@ function replace(pair: Pair, value: Tree, text: string): TextEdit[] {
   if (isSeq(node) && value instanceof Map) return overlayList(node, value, text);
   if (!isScalar(node)) throw new Unplaceable();
   const [from, to] = rangeOf(node);
-  // `cn: true` becomes a mapping, which says the same.
+  // A mapping may replace only an empty value or `true`, as in `cn: true`. Replacing another scalar would lose it.
   if (typeof value === 'object' && node.value !== null && node.value !== true) throw new Unplaceable();
   return [{ from, to, text: `${from === to && text.charAt(from - 1) === ':' ? ' ' : ''}${flow(value)}` }];
 }
@@ -187,7 +190,7 @@ function endOfNode(node: unknown): number {
   return rangeOf(node)[1];
 }
 
-/** Does not count a byte order mark, which has no column. */
+/** Returns the column of an offset, from 0. A byte order mark does not count as a column. */
 const columnOf = (offset: number, text: string): number =>
   text.slice(text.lastIndexOf('\n', offset - 1) + 1, offset).replace('\ufeff', '').length;
 

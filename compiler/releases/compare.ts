@@ -36,6 +36,6 @@ export const isAtLeast = (release: string, lowest: string): boolean => compareRe
 /** Returns `4.1` for `4.1.8`. */
 export const seriesOf = (release: string): string => release.split('.').slice(0, 2).join('.');
 
-/** Returns what the table knows about the series of a release; undefined for a newer series. */
+/** Returns the entry of `RELEASE_SERIES` for a release's minor version, such as 4.1; undefined if there is none. */
 export const knownSeries = (release: string): ReleaseSeries | undefined =>
   RELEASE_SERIES.find(({ name }) => name === seriesOf(release));

@@ -3,9 +3,9 @@ import defaults from './fe-defaults.json' with { type: 'json' };
 import { RELEASE_SERIES } from './release-table.ts';
 
 /**
- * Default of each key of fe.conf, as ADMIN SHOW FRONTEND CONFIG prints it (Config.java of 2.5 to 3.5, FEs of 4.1 and
- * 4.2). An object has the series that changed the default. `*` stands for the FE's own folder, or for a value that it
- * derives from the machine.
+ * The default of each key of fe.conf, as ADMIN SHOW FRONTEND CONFIG prints it (from Config.java of 2.5 to 3.5, and
+ * running FEs of 4.1 and 4.2). If a default has changed, the entry is an object keyed by the minor versions that
+ * changed it. `*` stands for the FE's own folder, or for a value that the FE derives from its machine.
  */
 const table: Readonly<Record<string, string | Readonly<Record<string, string>>>> = defaults;
 
@@ -55,6 +55,6 @@ function defaultOf(name: string, release: string): string | null {
 
 function matches(value: string, byDefault: string): boolean {
   if (byDefault.startsWith('*')) return value.endsWith(byDefault.slice(1));
-  // An unset text is printed as the word null.
+  // An FE prints an unset string setting as `null`, so that word matches an empty default.
   return value === byDefault || (byDefault === '' && value === 'null');
 }

@@ -13,14 +13,15 @@ export const javaVersionOf = (release: string): number => (knownSeries(release) 
 type JvmSupport = '-' | 'd' | 'e' | 'p';
 
 interface Option {
-  /** `b`: with `+` or `-` before the name. `n`, `f`, `s`: with a whole number, a fraction or a text behind it. */
+  /** The option's syntax. `b` is a boolean (`-XX:+Name`). `n`, `f` and `s` take an integer, a fraction or a string. */
   readonly form: string;
   readonly taken: Readonly<Record<number, JvmSupport>>;
 }
 
 /**
- * Every option of JDK 8, 11, 17 and 21 that begins with `-XX:`, by name (`java -XX:+PrintFlagsFinal`, x86). The keys of
- * jvm-options.json are the form, then how 11, 17 and 21 take it. Each name that one of them does not print was tried.
+ * Every `-XX:` option of JDK 8, 11, 17 and 21, by name, from `java -XX:+PrintFlagsFinal` on x86. Options that a JDK
+ * does not print were tried on it. In jvm-options.json, each key has four letters: the option's `form`, then its
+ * `JvmSupport` in JDK 11, 17 and 21.
  */
 const known: ReadonlyMap<string, Option> = new Map(
   Object.entries(options).flatMap(([key, names]) => {
@@ -36,11 +37,11 @@ const UNLOCK = { d: '-XX:+UnlockDiagnosticVMOptions', e: '-XX:+UnlockExperimenta
 export interface JvmOptionProblem {
   readonly option: string;
   /**
-   * `unknown`: this version of Java does not have the option, and another one has. `strange`: we know no version that
-   * has it. `refused`: it is locked or in the wrong form, so that not even a JVM that ignores unknown options starts.
+   * What is wrong. `unknown`: only other Java versions have the option. `strange`: no Java version that we know has it.
+   * `refused`: it is locked or malformed, so that even a JVM that ignores unknown options does not start.
    */
   readonly kind: 'unknown' | 'strange' | 'refused';
-  /** Options to write in its place; none: delete it. */
+  /** The options to write instead; empty if the option should just be deleted. */
   readonly instead: readonly string[];
 }
 

@@ -25,10 +25,13 @@ export const knownConfKeys: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
 /** The names of session variables, except those that are also keys of a conf file. */
 export const sessionVariables: ReadonlySet<string> = new Set(names.session);
 
-/** The kinds of values that StarRocks reads in its own way. `memory` is `10G` or a percentage. */
+/**
+ * The types of conf values: boolean (`truth`), integer (`whole`), decimal (`number`), and `memory`, which is a size
+ * such as `10G` or a percentage.
+ */
 export type ConfValueKind = 'truth' | 'whole' | 'number' | 'memory';
 
-/** Hours of the day, which the FE reads as text. */
+/** Keys of fe.conf that hold an hour of the day. Their defaults look like numbers, but the FE reads them as text. */
 const FE_TEXT_KEYS = new Set(['consistency_check_start_time', 'consistency_check_end_time']);
 
 const feKinds: readonly (readonly [ConfValueKind, RegExp])[] = [
@@ -79,13 +82,13 @@ export function maxConfInteger(file: ConfFile, name: string): bigint {
 export const STRICT_BOOLEAN_KEYS: ReadonlySet<string> = new Set(['http_request_ssl_verification_required']);
 
 /**
- * The series whose SHOW GLOBAL VARIABLES, on a new cluster, gave the defaults. Values that depend on the machine are
- * left out.
+ * The StarRocks version from which the defaults of the SQL variables were taken, with SHOW GLOBAL VARIABLES on a new
+ * cluster. Values that depend on the machine are left out.
  */
 const VARIABLE_DEFAULTS_SERIES = '4.1';
 const variableDefaults: ReadonlyMap<string, string> = new Map(Object.entries(table));
 
-/** Patch releases bring new variables, so a name that is missing here may still be right. */
+/** The names of all SQL variables that we know. Patch releases add new ones, so a missing name may still be valid. */
 export const knownSqlVariables: ReadonlySet<string> = new Set([
   ...variableDefaults.keys(),
   ...sessionVariables,
@@ -96,13 +99,17 @@ export const knownSqlVariables: ReadonlySet<string> = new Set([
 export const sqlVariableDefault = (name: string, release: string): string | undefined =>
   seriesOf(release) === VARIABLE_DEFAULTS_SERIES ? variableDefaults.get(name) : undefined;
 
-/** A new cluster sets these itself, so `= DEFAULT` would give them another value than it has (GlobalStateMgr.java). */
+/**
+ * SQL variables that a new cluster sets itself, with their values (GlobalStateMgr.java). `SET GLOBAL … = DEFAULT` would
+ * not restore these values.
+ */
 export const VARIABLES_SET_BY_NEW_CLUSTER: ReadonlyMap<string, string> = new Map([
   ['enable_adaptive_sink_dop', 'true'],
 ]);
 
 /**
- * SET GLOBAL refuses these: they are read-only, or belong to one session (GlobalVariable.java, SessionVariable.java).
+ * SQL variables that SET GLOBAL refuses, because they are read-only or belong to one session (GlobalVariable.java,
+ * SessionVariable.java).
  */
 export const NON_GLOBAL_VARIABLES: ReadonlySet<string> = new Set([
   'version',
@@ -143,5 +150,7 @@ export const S3_VOLUME_PROPERTIES: readonly string[] = [
   'num_partitioned_prefix',
 ].map(name => `aws.s3.${name}`);
 
-/** The first release whose sources this list does not cover. */
+/**
+ * The first StarRocks release that `S3_VOLUME_PROPERTIES` was not checked against, and that may have more properties.
+ */
 export const S3_PROPERTIES_KNOWN_UNTIL = '4.2.0';

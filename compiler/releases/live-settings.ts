@@ -16,7 +16,7 @@ export type FeOrBe = 'fe' | 'be';
 /** Settings that StarRocks accepts while it runs, but for which a live change has another result than a restart. */
 const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
   fe: new Set([
-    // The FE reads them only when it starts.
+    // The FE reads the following settings only when it starts.
     'access_control',
     'arrow_max_service_task_threads_num',
     'arrow_token_cache_expire_second',
@@ -47,8 +47,8 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'star_client_list_timeout_seconds',
     'star_client_read_timeout_seconds',
     'star_client_write_timeout_seconds',
-    // After a live change, open connections keep the old value, or one of two places in StarRocks that use the setting
-    // does.
+    // A live change of the following settings takes only partial effect: open connections keep the old value, or one of
+    // two places in StarRocks that use the setting keeps it.
     'heartbeat_timeout_second',
     'thrift_rpc_timeout_ms',
     'mysql_server_version',
@@ -59,12 +59,12 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'tablet_sched_be_down_tolerate_time_s',
   ]),
   be: new Set([
-    // The BE says OK and changes nothing.
+    // The BE reports success for a live change of the following settings, but keeps the old value.
     'sys_log_level',
     'storage_page_cache_limit',
     'block_cache_mem_size',
     'block_cache_disk_size',
-    // The BE reads them only when it starts.
+    // The BE reads the following settings only when it starts.
     'spill_max_dir_bytes_ratio',
     'jit_lru_cache_size',
     'jit_lru_object_cache_size',
@@ -77,7 +77,7 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     // A running BE cannot lower these, or refuses the change in combination with some other settings.
     'update_compaction_num_threads_per_disk',
     'max_compaction_concurrency',
-    // An old name: the object storage client keeps its old value.
+    // This is a former name of a setting. After a live change, the object storage client keeps its old value.
     'starlet_fslib_s3client_request_timeout_ms',
     // A live change of this setting deletes data at once.
     'trash_file_expire_time_sec',
@@ -105,8 +105,8 @@ function bySeries<Of>(groups: Groups<Of>, entries: (of: Of) => (readonly [string
 }
 
 /**
- * Whether a running node of this release accepts another value. That says nothing about its effect: see
- * `isLiveSetting`.
+ * Whether a running node of this release accepts a new value for the setting. An accepted value may still have no
+ * effect: `isLiveSetting` checks that too.
  */
 export const isMutableSetting = (node: FeOrBe, name: string, release: string): boolean =>
   mutableBySeries[node].get(seriesOf(release))?.has(name) === true;
@@ -128,8 +128,8 @@ export const settingDefault = (node: FeOrBe, name: string, release: string): str
 export const BE_FLOAT_SETTINGS: ReadonlySet<string> = new Set(table.be_double);
 
 /**
- * A node changes these by itself (PublishVersionDaemon.java; exec_env.cpp, datacache.cpp, compaction_scheduler.cpp), so
- * another value than the default does not show that a person has set it.
+ * Settings that a node changes by itself, so a value other than the default does not prove that a person set it
+ * (PublishVersionDaemon.java; exec_env.cpp, datacache.cpp, compaction_scheduler.cpp).
  */
 export const SELF_ADJUSTED_SETTINGS: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
   fe: new Set(['publish_version_max_threads']),

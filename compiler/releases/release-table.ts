@@ -10,15 +10,17 @@ export interface ReleaseSeries {
   /** Day of the newest patch, ISO 8601. */
   readonly date: string;
   /**
-   * StarRocks promises patches for its three newest series, and older ones got some too. We take a series as ended if
-   * it got no patch for half a year while newer ones did.
+   * Whether the series still gets patches. StarRocks promises them for its three newest series, but older ones got some
+   * too. So we count a series as ended only if it got no patch for half a year while newer ones did.
    */
   readonly maintained: boolean;
   /** Major version of the JDK in the images. */
   readonly java: number;
 }
 
-/** Sorted from old to new, because an upgrade must go through every series in between. */
+/**
+ * All known minor versions of StarRocks. The order is from old to new, and upgrades must follow it without skipping.
+ */
 export const RELEASE_SERIES: readonly ReleaseSeries[] = [
   { name: '2.5', newest: '2.5.22', date: '2024-06-20', maintained: false, java: 11 },
   { name: '3.0', newest: '3.0.9', date: '2024-01-02', maintained: false, java: 11 },
@@ -41,7 +43,7 @@ export const OLDEST_TESTED_SERIES = '3.3';
 export interface UnusableRelease {
   /** The release to take instead. */
   readonly instead: string;
-  /** The rest of the sentence that begins with “StarRocks 4.1.0”. */
+  /** Why the release is unusable, worded to follow its name in a sentence: “StarRocks 3.1.3” + “was withdrawn”. */
   readonly why: string;
 }
 
@@ -68,7 +70,10 @@ export const UPGRADE_PREREQUISITES: readonly UpgradePrerequisite[] = [
   { into: '3.5', lowest: '3.4.10' },
 ];
 
-/** Once an FE of `since` or later has written metadata, the series `into` can read it only from `lowest` on. */
+/**
+ * A limit on downgrades. Once an FE of release `since` or later has written metadata, a downgrade to the minor version
+ * `into` must go to release `lowest` or later, because earlier ones cannot read that metadata.
+ */
 export interface DowngradeFloor {
   readonly since: string;
   readonly into: string;
@@ -113,8 +118,9 @@ export const FIRST_RELEASE_WITH = {
 } as const;
 
 /**
- * The first patches whose FEs mask the keys in CREATE REPOSITORY, by series; later series do so from the beginning.
- * Earlier ones write them into their logs (pull request 67367, in the branches since January 2026).
+ * For each minor version, the first patch whose FEs mask the bucket's keys when they log CREATE REPOSITORY. Earlier
+ * patches log the keys in plain text, and later minor versions always mask them (StarRocks pull request 67367, in the
+ * branches since January 2026).
  */
 export const FIRST_RELEASES_MASKING_BUCKET_KEYS: readonly string[] = ['3.5.12', '4.0.4'];
 

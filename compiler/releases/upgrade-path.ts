@@ -9,7 +9,7 @@ import {
 } from './release-table.ts';
 
 export interface VersionChangeObstacle {
-  /** A clause without a full stop. */
+  /** Why the version change is refused, as a clause without a full stop. */
   readonly why: string;
   /** A sentence that says what to write into cluster.yaml instead, or what to do before. */
   readonly instead: string;
@@ -86,7 +86,7 @@ export function lowestDowngradeTarget(from: string, to: string): string | null {
   return floor === undefined || isAtLeast(from, floor.lowest) ? null : floor.lowest;
 }
 
-/** Returns the settings of BEs that, once they were on in `from`, keep the cluster from going back to `to`. */
+/** Returns the BE settings that make a downgrade from release `from` to `to` impossible if they were ever turned on. */
 export const settingsBlockingDowngrade = (from: string, to: string): readonly IrreversibleSetting[] =>
   IRREVERSIBLE_SETTINGS.filter(({ since }) => isAtLeast(from, since) && !isAtLeast(to, since));
 

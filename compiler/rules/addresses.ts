@@ -27,7 +27,7 @@ const UNUSABLE_IPV6: readonly (readonly [start: RegExp, why: string])[] = [
   [/^::1$/, 'is the address by which each machine calls itself'],
   [/^::ffff:[^:]+:[^:]+$/, 'is an IPv4 address in the form of IPv6, which StarRocks does not find on a machine'],
   [/^[\da-f]{0,2}:/, 'is a reserved address'],
-  // NetUtils.getHosts
+  // StarRocks skips link-local addresses in NetUtils.getHosts.
   [/^fe[89ab].:/, 'is a link-local address, which StarRocks does not use'],
   [/^ff..:/, 'is a multicast address'],
   [/::$/, 'is the address of a network'],
@@ -56,7 +56,10 @@ export const isHostCountKnown = (hosts: readonly DraftHost[]): boolean =>
 
 export const isLoopback = (text: string): boolean => parseIpv4(text)?.[0] === 127;
 
-/** Refuses a server of digits and dots that is no address: `192.168.1` and `192.168.001.012` name other machines. */
+/**
+ * Refuses an SSH server that has only digits and dots but is not a valid IPv4 address. A resolver would read
+ * `192.168.1` or `192.168.001.012` as the address of an unintended machine.
+ */
 export const checkNumericServer = (server: Located<string> | undefined): SourceFinding[] =>
   server !== undefined && /^[\d.]+$/.test(server.value) && !isIpv4(server.value) ? checkMachineAddress(server) : [];
 
@@ -130,7 +133,7 @@ function reserved([a, , , d]: readonly [number, number, number, number], value: 
 /** Explains a text that looks like an IPv6 address, and is not the short form of one that a machine can have. */
 function explainBadIpv6(value: string, at: Span): SourceFinding[] {
   const { host, port } = splitPort(value);
-  // A zone or the prefix of a network may follow the address.
+  // Strip the brackets, and a zone (`%eth0`) or network prefix (`/64`) after the address.
   const short = shortIpv6(host.replaceAll(/^\[|[%/].*|\]$/g, ''));
   const refuse = (code: SourceFinding['code'], why: string, hint: string): SourceFinding[] => [
     { code, at, message: `\`${value.slice(0, 60)}\` ${why}.`, hint },
@@ -237,10 +240,10 @@ const MAX_ADDRESS_TEXT = 200;
 const ADDRESS_RANGE = new RegExp(
   `^${FIRST_THREE_OCTETS}(?:\\[(?=.*\\])|\\{)?(\\d{1,3})\\s*(?:-|~|(?<=\\[\\d+):|\\.\\.|to)\\s*(?:\\1)?(\\d{1,3})[\\]}]?$`,
 );
-/** `192.168.1.10,11,12` */
+/** Matches a list of addresses that repeats only the last number, such as `192.168.1.10,11,12`. */
 const LAST_OCTET_LIST = new RegExp(`^${FIRST_THREE_OCTETS}[[{]?(\\d{1,3}(?:\\s*[,;]\\s*\\d{1,3})+)[\\]}]?$`);
 
-/** `db-[3:5].internal`, `db[01-12]`, `db-{3..5}` */
+/** Matches a range of host names, such as `db-[3:5].internal`, `db[01-12]` or `db-{3..5}`. */
 const nameRange = /^([\w.-]+)(?:\[(\d{1,3})[:-](\d{1,3})\]|\{(\d{1,3})\.\.(\d{1,3})\})([\w.-]*)$/;
 
 function expandNameRange(text: string): readonly string[] | undefined {

@@ -28,8 +28,8 @@ export function checkBackupSettings({ backup }: ClusterDraft): SourceFinding[] {
       'Backups go only into an S3 bucket, and not into a folder or another storage.',
       'Write `location: s3://BUCKET/FOLDER`. Without a cloud, run an S3 server on another machine, and name it in `aws.s3.endpoint` under `properties`.',
     );
-  // StarRocks reads these characters as a pattern, a query or a scheme. With most of them the backup succeeds, but a
-  // restore cannot find it.
+  // Refuse `?`, `[`, `{` and `:` in the path, which StarRocks reads as a pattern, a query or a scheme. With most of
+  // them the backup succeeds, but a restore cannot find it.
   const [sign] = /[?[{:]/.exec(value.replace(/^s3:\/\/[^/]*/, '')) ?? [];
   if (sign !== undefined)
     return refuse(

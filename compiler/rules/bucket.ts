@@ -29,7 +29,10 @@ export const NO_REGION_OR_ENDPOINT = [
   'Write `aws.s3.region` under `properties`, and for other services than AWS also `aws.s3.endpoint`.',
 ] as const;
 
-/** @param owner the subject of messages, such as `A storage volume` */
+/**
+ * Checks the location, properties and secrets of a bucket under `shared_data` or `backup`.
+ * @param owner names the bucket at the start of messages, such as `A storage volume`
+ */
 export const checkBucketSettings = (bucket: BucketLines, owner: string): SourceFinding[] => [
   ...bucket.properties
     .filter(isSurelySecret)
@@ -99,7 +102,7 @@ const formatError = ({ at }: Pick<SourceFinding, 'at'>, reason: MessageAndHint |
 
 const LOGIN_IN_URL_HINT = 'Write it without the login, and name the variables with the keys under `secrets`.';
 
-/** StarRocks takes an endpoint with or without its scheme. */
+/** Parses an S3 endpoint as a URL. The scheme is optional, as it is for StarRocks. */
 function urlOf(endpoint: string): URL | undefined {
   const text = endpoint.includes('://') ? endpoint : `http://${endpoint}`;
   return URL.canParse(text) ? new URL(text) : undefined;
@@ -152,11 +155,14 @@ function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefine
   });
 }
 
-/** Returns the server of a URL that has a bucket before its name or behind it, or undefined for any other URL. */
+/**
+ * If an endpoint URL contains the bucket's name, as a subdomain or as the first folder, returns the server without it.
+ * Otherwise returns undefined.
+ */
 function withoutBucket({ host, pathname }: URL, bucket: string | undefined): string | undefined {
   if (pathname.split('/')[1] === bucket) return host;
   const [, first, server] = /^(.+?)\.((?:s3[.-]|oss-|cos\.|obs\.).+\..+)$/.exec(host) ?? [];
-  // The endpoints of AWS PrivateLink begin with the word `bucket`.
+  // Exempt AWS PrivateLink endpoints (`.vpce.`): they begin with the literal word `bucket`, not with a bucket's name.
   return first === bucket && !host.includes('.vpce.') ? server : undefined;
 }
 

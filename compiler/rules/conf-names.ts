@@ -21,7 +21,9 @@ export const checkConfNames = ({ hosts, variables }: ClusterDraft): SourceFindin
   ...checkKeyNames(distinctLines(hosts.flatMap(({ be_conf }) => be_conf)), 'be_conf'),
 ];
 
-/** Checks a line of `defaults` only once, not for every host, because the search for the right spelling is slow. */
+/**
+ * Removes repeats of a line that many hosts inherit from `defaults`, because the spelling check of each line is slow.
+ */
 const distinctLines = (lines: ConfLines): ConfLines => uniqueBy(lines, line => line.key.start);
 
 const checkKeyNames = (lines: ConfLines, file: ConfFile): SourceFinding[] =>
@@ -32,7 +34,10 @@ const checkKeyNames = (lines: ConfLines, file: ConfFile): SourceFinding[] =>
     return hint === undefined ? [] : [{ code: 'W_CONF_KEY', at: key, message, hint }];
   });
 
-/** Returns what to do with a line, or undefined for a name that a newer release may have. */
+/**
+ * Returns a hint for a conf key that StarRocks does not know. Returns undefined if the key resembles nothing known,
+ * because a newer release may have it.
+ */
 function hintForUnknownKey(name: string, file: ConfFile): string | undefined {
   if (sessionVariables.has(name)) return 'It is a variable of SQL: write it under `variables`, at the top of the file.';
   if (file === 'be_conf' && isStorageKey(name))

@@ -65,7 +65,7 @@ function checkLines(lines: ConfLines, files: ConfLines, kind: Kind): SourceFindi
     if (written === undefined || written.value.length > MAX_CONF_VALUE_LENGTH) return [];
     const paths = written.value
       .replaceAll('${STARROCKS_HOME}', starRocksHome(kind))
-      // In the images, this is a link to the folder of the BE.
+      // In the StarRocks images, /opt/starrocks/cn is a link to /opt/starrocks/be.
       .replaceAll('/opt/starrocks/cn/', '/opt/starrocks/be/')
       .split(/[;,]/);
     const missing = paths.find(path => path.startsWith('/') && !isThere(path))?.replace(/(?<=.)\/+$/, '');
@@ -102,7 +102,7 @@ function hintFor(name: string, missing: string, kind: Kind): string {
 /** Folders that the images have besides StarRocks. */
 const IMAGE_FOLDERS = /^\/(usr|lib|lib64|bin|tmp|dev|proc|etc\/ssl)(\/|$)/;
 
-/** Mounted folders of a service, and what its image has. */
+/** Matches the paths under STARROCKS_HOME that exist in a container, either as a mount or as part of the image. */
 const starRocksPaths = (kind: Kind): RegExp =>
   new RegExp(
     `^${starRocksHome(kind)}/(${kind === 'fe' ? 'meta|log|plugins|webroot|small_files|temp_dir|caches|spark_launcher_log' : 'storage(-\\d+)?|log|www'}|lib|bin|conf/(${kind}\\.conf|core-site\\.xml|hadoop_env\\.sh|udf_security\\.policy|log4j2\\.properties))(/|$)`,

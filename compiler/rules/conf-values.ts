@@ -65,9 +65,10 @@ function kindOf(name: string, reader: ConfMappingKind): ConfValueKind | undefine
 }
 
 /**
- * An FE reads only `true` as true, in any case, and silently takes every other text as false. A BE also reads 1 and 0,
- * and does not start with another text (ConfigBase.java, configbase.cpp).
- * @param isKnown the key takes only true and false; others may mean something else by `1`
+ * Checks that StarRocks reads a boolean conf value as the user meant it. An FE reads only `true`, in any case, as true,
+ * and silently reads every other text as false. A BE also reads 1 and 0, and does not start with any other text
+ * (ConfigBase.java, configbase.cpp).
+ * @param isKnown true if the key is known to be boolean; for other keys, `1` may be a number
  */
 function readBoolean(name: string, text: string, reader: ConfMappingKind, isKnown: boolean): ConfValueReading {
   const known = isKnown ? normalizeValueOfKind('truth', text) : undefined;
@@ -83,11 +84,11 @@ function readBoolean(name: string, text: string, reader: ConfMappingKind, isKnow
 const forms = {
   whole: { form: /^-?\d+$/, what: 'a whole number' },
   number: { form: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, what: 'a number' },
-  // As parse_util.cpp reads it; -1 is no limit.
+  // The syntax of a memory amount in StarRocks' parse_util.cpp; -1 means no limit.
   memory: { form: /^(-1|\d+ *[B%]?|\d*\.?\d+ *[KMGT])$/i, what: 'an amount of memory or a percentage' },
 };
 
-/** The units of time in which keys count, by the ends of their names. */
+/** Suffixes of conf keys that name a unit of time, such as `_seconds`, each with that unit's length in milliseconds. */
 const TIME_UNIT_SUFFIXES: readonly (readonly [end: RegExp, milliseconds: number])[] = [
   [/_(ms|millis|milliseconds?)$/, 1],
   [/_(s|secs?|seconds?)$/, 1000],
@@ -96,7 +97,7 @@ const TIME_UNIT_SUFFIXES: readonly (readonly [end: RegExp, milliseconds: number]
   [/_days?$/, 86_400_000],
 ];
 
-/** The units of size in which keys count, by the ends of their names. */
+/** Suffixes of conf keys that name a unit of size, such as `_mb`, each with the number of bytes in that unit. */
 const SIZE_UNIT_SUFFIXES: readonly (readonly [end: RegExp, bytes: number])[] = [
   [/_bytes$/, 1],
   [/_(mb|mbytes)$/, 2 ** 20],

@@ -61,7 +61,7 @@ const repeatsCompilerPath = (name: string, value: YamlNode): boolean =>
 /** Tells whether the compiler writes this key of a conf file itself. */
 export const isCompilerOwnedKey = (key: string): boolean => COMPILER_OWNED_KEYS.has(key);
 
-/** These keys break the quorum or the metadata at a later start if they stay in a conf file. */
+/** Keys for manual recovery. If one stays in a conf file, it breaks the quorum or the metadata at a later start. */
 const recovery = ['bdbje_reset_election_group', 'metadata_failure_recovery', 'start_with_incomplete_meta'];
 
 /** If they are on, these keys lock the deploy out of the cluster, or the FEs out of each other. */
@@ -92,8 +92,8 @@ interface RetiredKey {
 const retiredSince = (since: string, instead: string | null = null): RetiredKey => ({ since, instead });
 
 /**
- * Keys that StarRocks no longer reads, from Config.java, config.h and the release notes. A node starts with them all
- * the same, so nobody else reports them.
+ * Keys that StarRocks no longer reads, from Config.java, config.h and the release notes. A node silently ignores them,
+ * so only the compiler can warn the user.
  */
 const RETIRED_KEYS: Readonly<Record<ConfFile, Readonly<Record<string, RetiredKey>>>> = {
   fe_conf: { mysql_service_nio_enabled: retiredSince('3.5') },
@@ -115,7 +115,7 @@ const RETIRED_KEYS: Readonly<Record<ConfFile, Readonly<Record<string, RetiredKey
   },
 };
 
-// StarRocks passes upper-case lines through the shell's `eval`, so they are commands, not settings.
+// Matches a valid conf key. Upper case is refused, because StarRocks runs such lines through the shell's `eval`.
 const confKey = /^[a-z][a-z0-9_]*$/;
 
 export const MAX_CONF_VALUE_LENGTH = 1024;
@@ -133,7 +133,7 @@ export function checkConf({ hosts, shared_data, starrocks: { version } }: Cluste
       ...checkLines(confSecrets(host.fe_secrets), fe),
       ...checkLines(confSecrets(host.be_secrets), be),
       ...checkPlaintextConfSecrets(others, host.fe_java_options, 'fe'),
-      // With `shared_data`, its own rule refuses these lines.
+      // If the file has `shared_data`, `checkSharedData` already refuses all storage lines in `fe_conf`.
       ...(fe.isShared ? [] : checkStorageSecrets(host)),
       ...checkPlaintextConfSecrets(host.be_conf, host.be_java_options, 'be'),
     ];
@@ -148,13 +148,15 @@ interface Context {
   readonly isShared: boolean;
 }
 
-/** Returns the lines of a user for the conf file, without those that the compiler writes anyway. */
+/**
+ * Returns the user's settings for a conf file, without those that only repeat a path that the compiler writes anyway.
+ */
 export const userConfLines = (conf: ConfLines): Record<string, string> =>
   confLinesAsRecord(conf.filter(({ name, value }) => !repeatsCompilerPath(name, value)).map(withPlainFalse));
 
 /**
- * Writes `false` for words such as `no`, with which the FE would not start. Only the conf file changes and not the
- * declaration, so no node restarts.
+ * Replaces a word such as `no` with `false` under a key for which an FE accepts only `true` or `false`. This changes
+ * the conf file but not the hash of cluster.yaml, so no node restarts because of it.
  */
 const withPlainFalse = (line: ConfLine): ConfLine =>
   STRICT_BOOLEAN_KEYS.has(line.name) && normalizeValueOfKind('truth', confValueText(line.value)) === 'false'
@@ -216,8 +218,8 @@ function keyOfFolder(name: string, file: ConfFile): string | undefined {
 }
 
 /**
- * Refuses a container path under a key that the compiler owns. The hint covers StarRocks without containers too, which
- * is often installed in /opt/starrocks, so the path may hold real data.
+ * Refuses a path inside the container as the value of a key that the compiler sets itself. The hint also says what to
+ * do if the path is on the machine, because StarRocks without containers often keeps real data in /opt/starrocks.
  */
 function refuseContainerPath(name: string, place: string, file: ConfFile): MessageAndHint | undefined {
   if (!COMPILER_OWNED_KEYS.has(name) || !inContainer.test(place)) return undefined;
@@ -232,7 +234,7 @@ function refuseContainerPath(name: string, place: string, file: ConfFile): Messa
 /** Refuses a key that would lock the deploy out, unless it is switched off, which is its default. */
 function refuseLockOut(name: string, written: string, lines: ConfLines): MessageAndHint | undefined {
   if (written === '0' || parseBooleanWord(written) === false) return undefined;
-  // The deploy and the scripts in the containers speak TLS where an FE insists on it.
+  // Allow forced TLS if there is a keystore: the deploy and the scripts in the containers then connect with TLS.
   const speaksTls = name === 'ssl_force_secure_transport' && lines.some(line => line.name === 'ssl_keystore_location');
   return speaksTls ? undefined : locksOut.get(name);
 }

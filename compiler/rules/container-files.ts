@@ -20,7 +20,7 @@ const targetOf = (name: string, kind: Kind): string =>
 /** Whether a value is a path on the machine rather than a file's content: a single line that begins with `/`. */
 const isPath = (value: string): boolean => /^\/[^\n]*$/.test(value);
 
-/** Returns the files and folders that a container gets beside the compiled ones. */
+/** Converts entries of `fe_files`, `be_files` or `alertmanager_files` to the extra files that a container mounts. */
 export const containerFiles = (entries: ConfLines, kind: Kind): ContainerFile[] =>
   entries.flatMap(({ name, value }): ContainerFile[] => {
     const written = textValue(value)?.value ?? '';
@@ -36,7 +36,10 @@ export const checkContainerFiles = (draft: ClusterDraft): SourceFinding[] =>
     ...checkFileEntries(be_files, 'be'),
   ]);
 
-/** Tells whether `fe_files` or `be_files` takes a file or folder of the machine for a path in the container. */
+/**
+ * Whether `fe_files` or `be_files` would accept an entry that mounts `source`, a path on the machine, at `target` in
+ * the container.
+ */
 export const isAllowedFileMount = (kind: Kind, target: string, source: string): boolean =>
   reasonAgainst(target, kind) === undefined && isPath(source) && wrongContent(source, target) === undefined;
 
@@ -83,7 +86,7 @@ function misspeltFileName(name: string, kind: Kind, entries: ConfLines): Message
   return { message: `Only \`${meant}\` is read, and not \`${name}\`.`, hint: `Write \`${meant}\`.` };
 }
 
-/** Places that the container has already, and that nothing may cover. */
+/** Matches the paths in a container that a user's file must not be mounted over. */
 const RESERVED_PATHS =
   /^\/(proc|sys|dev|opt\/starrocks(\/(run|(fe|be)(\/(bin|lib|conf|meta|log|plugins|storage(-\d+)?|spill))?))?)?(\/|$)/;
 

@@ -21,7 +21,7 @@ export const checkContainerLimits = (draft: ClusterDraft): SourceFinding[] =>
     ...checkOpenFiles(host),
   ]);
 
-/** The most that Linux can be built for: NR_CPUS and MAX_NUMNODES. */
+/** The most CPUs and NUMA nodes that a Linux kernel can support (NR_CPUS and MAX_NUMNODES). */
 const CPUS = { name: 'CPU', count: 8192 };
 const NUMA_NODES = { name: 'NUMA node', count: 1024 };
 
@@ -43,7 +43,7 @@ function checkCpuOrNodeSet(set: Located<string> | undefined, { name, count }: ty
 /** The largest user or group id. `chown` reads the next number as "no id". */
 const LARGEST_ID = 2 ** 32 - 2;
 
-/** `deploy`, `deploy:staff` or `1000:staff` */
+/** Matches an owner that has a name instead of a number: `deploy`, `deploy:staff` or `1000:staff`. */
 const OWNER_BY_NAME = /^(?=(.*:)?[a-z_])\w[\w.-]*(:\w[\w.-]*)?$/i;
 
 function checkOwner(owner: Located<string> | undefined): SourceFinding[] {
@@ -66,12 +66,15 @@ function checkOwner(owner: Located<string> | undefined): SourceFinding[] {
   return [{ code: 'E_RANGE', at: owner.at, message, hint: 'Write the numbers that `id -u` and `id -g` print.' }];
 }
 
-/** A BE exits at startup if its limit of open files is lower (config.h, storage_engine.cpp). */
+/**
+ * The be.conf key, and its default, for the lowest limit of open files with which a BE starts (config.h,
+ * storage_engine.cpp).
+ */
 const MIN_OPEN_FILES = { key: 'min_file_descriptor_number', byDefault: 60_000 };
 
 function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: DraftHost): SourceFinding[] {
   const { key, byDefault } = MIN_OPEN_FILES;
-  // The value comes from an environment variable of the run, so it cannot be checked here.
+  // Skip the check if `be_secrets` sets the minimum, because its value is then known only at deploy time.
   if (be_secrets.some(({ name }) => name === key)) return [];
   const limit = nofile?.value ?? schemaDefinitions.ulimits.properties.nofile.default;
   return be.flatMap(({ conf }): SourceFinding[] => {

@@ -29,20 +29,20 @@ import { FILE_START, type Located, type Span } from '../source/span.ts';
 export interface ClusterDraft extends LocatedValues<typeof CLUSTER_SCHEMA> {
   readonly root: YamlNode;
   readonly password: YamlNode | undefined;
-  /** Points to `hosts` if the file does not have the key. */
+  /** The number of replicas. If the file does not set it, this is the default, and messages point to `hosts`. */
   readonly default_replication_num: Located<number>;
-  /** undefined if BEs hold the data. */
+  /** The `shared_data` section; undefined if BEs hold the data. */
   readonly shared_data: LocatedValues<typeof topLevelSchemas.shared_data> | undefined;
   /**
-   * True with `shared_data`, and also with only `run_mode: shared_data` in `fe_conf`. Such a file does not compile, but
-   * its other hints must fit object storage.
+   * True if the user wants a shared-data cluster: the file has `shared_data`, or just `run_mode: shared_data` in
+   * `fe_conf`. The latter does not compile, but the other hints for that file must still fit object storage.
    */
   readonly isShared: boolean;
-  /** undefined if cluster.yaml has no `backup`. */
+  /** The `backup` section; undefined if cluster.yaml has none. */
   readonly backup: LocatedValues<typeof topLevelSchemas.backup> | undefined;
-  /** undefined if the deploy runs no Prometheus. */
+  /** The `monitoring` section; undefined if the deploy runs no Prometheus. */
   readonly monitoring: LocatedValues<typeof topLevelSchemas.monitoring> | undefined;
-  /** undefined if the deploy runs no proxy. */
+  /** The `clients` section; undefined if the deploy runs no HAProxy. */
   readonly clients: LocatedValues<typeof topLevelSchemas.clients> | undefined;
   readonly fe_ports: LocatedValues<typeof FE_PORTS_SCHEMA>;
   /** The place of the key `hosts`. */
@@ -56,13 +56,13 @@ export interface DraftHost extends LocatedValues<typeof HOST_SCHEMA> {
   readonly address: Located<string> | undefined;
   readonly fe: FeRole | null;
   readonly deploy_dir: Located<string>;
-  /** Every line for a BE of this host, also those for single instances. */
+  /** All `be_conf` lines that apply to any BE of this host, including those of single instances. */
   readonly be_conf: ConfLines;
   /** The place of the first entry in `be.instances` beyond `be.count`. */
   readonly surplus: Span | undefined;
-  /** The place of the host's own `ports`, which are those of its BE 0. */
+  /** The position in the file of the host's own `ports` key, which sets the ports of its first BE. */
   readonly ports: Span | undefined;
-  /** By index, the compute node last. */
+  /** The host's BEs, sorted by index, followed by its compute node if it has one. */
   readonly be: readonly DraftBe[];
 }
 
@@ -70,16 +70,16 @@ export interface DraftHost extends LocatedValues<typeof HOST_SCHEMA> {
 export const hostMessagePrefix = ({ address }: DraftHost): string =>
   address === undefined ? '' : `On ${address.value}, `;
 
-/** The BEs that hold data. */
+/** Returns the BEs of a host without its compute node, which `be` also lists. */
 export const besWithoutComputeNode = ({ be }: DraftHost): DraftBe[] => be.filter(({ index }) => index !== 'cn');
 
 export interface DraftBe extends Omit<LocatedValues<typeof BE_SCHEMA>, 'storage'> {
   readonly index: BeIndex;
   readonly at: Span;
   readonly ports: LocatedValues<typeof schemaDefinitions.ports>;
-  /** The lines of this instance: its own, those of the host, and the defaults. */
+  /** The be.conf settings of this BE, merged from its own `be_conf`, the host's, and that of `defaults`. */
   readonly conf: ConfLines;
-  /** Empty for the default folder. */
+  /** The BE's data folders; empty if it uses the default folder. */
   readonly storage: readonly DraftFolder[];
 }
 
@@ -88,7 +88,7 @@ interface DraftFolder extends Partial<LocatedValues<typeof schemaDefinitions.sto
 }
 
 /**
- * Reads the rules' view of a file.
+ * Reads the parsed cluster.yaml into the form that the validation rules check.
  * @param root the file after `renameLegacyKeys`, because only the present names of keys count
  */
 export function readClusterDraft(root: YamlNode): ClusterDraft {
@@ -136,7 +136,10 @@ function hostsOf(entries: readonly YamlNode[], defaults: YamlNode | undefined, i
   });
 }
 
-/** Copies a host for another address. Defaulted values point to the address in the file, so their places change too. */
+/**
+ * Copies a host and gives the copy another address. Messages about default values point to the host's address in the
+ * file, so those positions are updated too.
+ */
 function withAddress(host: DraftHost, address: Located<string>): DraftHost {
   const { at } = address;
   const moved = <T extends { readonly at: Span }>(one: T): T => (one.at === host.at ? { ...one, at } : one);

@@ -6,7 +6,10 @@ import { checkPlaintextEnvSecrets, envSecrets } from './secret-detection.ts';
 /** The keys of cluster.yaml that hold environment variables. */
 type Owner = `${'fe' | 'be'}_${'env' | 'secrets'}`;
 
-/** Variables of the env files that the entrypoints read: they replace those of the container. */
+/**
+ * The variables that the compiler writes into the env files. The entrypoint scripts load them over the container's
+ * environment, so a user's value would be lost.
+ */
 const COMPILER_VARIABLES: ReadonlySet<string> = new Set([
   'HOST_IP',
   'CLUSTER',
@@ -39,7 +42,7 @@ const START_SCRIPT_VARIABLES = /^(STARROCKS_(HOME|ROOT)|DORIS_HOME|LOG_DIR|PID_D
 const javaOptions = /^(JAVA_OPTS(_FOR_JDK_\w+)?|LIBHDFS_OPTS)$/;
 const heap = /^FE_(ENABLE_AUTO_JVM_XMX_DETECT|JVM_XMX_PERCENTAGE)$/;
 
-/** Every JVM reads options from these variables too. */
+/** Whether this is an environment variable from which every JVM reads additional options. */
 export const isJvmOptionsVariable = (name: string): boolean =>
   /^(JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS)$/.test(name);
 

@@ -37,10 +37,10 @@ const systemInVar = [
   '/var/spool',
 ];
 const emptiedAtBoot = ['/tmp', '/var/tmp'];
-/** Other programs have folders in these too, so StarRocks must not get them as a whole. */
+/** Folders that other programs use too. StarRocks may get a subfolder of one, but never the folder itself. */
 const SHARED_FOLDERS = ['/', '/home', '/media', '/mnt', '/opt', '/root', '/srv', '/var', '/var/lib'];
 
-/** Checks that each data folder is an absolute path, is in the way of nothing else, and belongs to a single BE. */
+/** Checks that each data folder is an absolute path, overlaps no other folder, and belongs to a single BE. */
 export function checkFolders(draft: ClusterDraft): SourceFinding[] {
   // Recognise a local sandbox cluster by its loopback addresses: it may keep its data in a temporary folder.
   const sandbox = draft.hosts.every(({ address, ssh }) =>
@@ -165,7 +165,7 @@ function refuseFolder(
   return [];
 }
 
-/** StarRocks' storage/options.cpp says about the capacity: "deprecated, do nothing". */
+/** Warns that a folder's `capacity` has no effect. StarRocks' storage/options.cpp says: "deprecated, do nothing". */
 const capacityWarning = ({ at }: Located<string>): SourceFinding => ({
   code: 'W_STORAGE_CAPACITY',
   at,

@@ -15,7 +15,10 @@ import type { ClusterDraft } from './draft.ts';
 const reference =
   /^(?<name>(?:[A-Za-z0-9][A-Za-z0-9._-]*|\[[0-9A-Fa-f:]+\](?=(?::\d+)?\/))(?:(?::\d+)?(?:\/[A-Za-z0-9][A-Za-z0-9._-]*)+)?)(?::(?<tag>\w[\w.-]{0,127}))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
 
-/** Returns null for a login without user or password. @param registry null for Docker Hub */
+/**
+ * Converts `images.login` to its entry in cluster.json. Returns null if the user or the password is missing.
+ * @param registry null for Docker Hub
+ */
 export function registryLoginOf(
   registry: string | null,
   { user, password }: ClusterValues['images']['login'],
@@ -76,7 +79,8 @@ export function checkImages({ images, starrocks: { version } }: ClusterDraft): S
 }
 
 /**
- * Warns of an image that seems to be for the other service. StarRocks' own images name theirs: `starrocks/be-ubuntu`.
+ * Warns if the FE's image is named like a BE image, or the reverse. StarRocks' own images have the role in their name,
+ * as in `starrocks/be-ubuntu`.
  */
 function checkService(image: Located<string> | undefined, service: string, other: string): SourceFinding[] {
   const path = reference.exec(image?.value ?? '')?.groups?.['name'] ?? '';

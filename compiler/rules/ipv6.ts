@@ -8,7 +8,7 @@ import type { ClusterDraft } from './draft.ts';
 /** The first release with IPv6 (StarRocks' manual, deployment/deploy_manually.md). */
 const IPV6_SINCE = '3.3.0';
 
-/** Explains `- [fd00::1]`, which people write as in a URL, and YAML reads as a list. */
+/** Refuses an IPv6 address in brackets, such as `- [fd00::1]`. People write it as in a URL, but YAML reads a list. */
 export function checkBracketedIpv6({ root }: ClusterDraft): SourceFinding[] {
   const places = listItems(childNode(root, 'hosts')).map(entry => childNode(entry, 'address') ?? entry);
   return [childNode(root, 'master_host'), ...places].flatMap((node): SourceFinding[] => {
@@ -31,7 +31,8 @@ export function checkIpv6({ hosts, starrocks: { version } }: ClusterDraft): Sour
       message: `StarRocks ${version.value} takes no IPv6 addresses: that came with ${IPV6_SINCE}.`,
       hint: 'Choose a newer release, or write IPv4 addresses under `hosts`.',
     });
-  // SystemInfoService.modifyBackendProperty cuts `[fd00::1]:9050` at its first colon.
+  // Refuse `labels.location`: StarRocks cannot set it for an IPv6 BE, because SystemInfoService.modifyBackendProperty
+  // cuts `[fd00::1]:9050` at its first colon.
   for (const { labels } of hosts)
     if (labels.location !== undefined)
       found.push({

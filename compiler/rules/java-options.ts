@@ -28,7 +28,8 @@ interface Line extends Key {
 
 /** Refuses JVM options with which a node of the cluster's release does not start. */
 export function checkJavaOptions({ hosts, starrocks: { version } }: ClusterDraft): SourceFinding[] {
-  // Check the line of `defaults` only once. The name is part of the key, because two keys may share a line by an alias.
+  // Check options that many hosts inherit from `defaults` only once. Compare the key's name as well as the position,
+  // because two keys may share one value through a YAML alias.
   const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.written.at.start}`);
   return lines.flatMap(line => {
     const options = splitJavaOptions(line.written.value);
@@ -49,7 +50,8 @@ const linesOf = (host: DraftHost): Line[] => [
   }),
 ];
 
-// StarRocks' start scripts pass the line through `echo` and `eval`, which take every other character as syntax.
+// Matches a JVM option that has only safe characters. StarRocks' start scripts pass the options through `echo` and
+// `eval`, which would read other characters as shell syntax.
 const javaOption = /^-[A-Za-z0-9_.:=/,@%+-]+$/;
 
 /**
@@ -70,7 +72,7 @@ function misread(unread: readonly string[], { name, kind, written }: Line, relea
   };
 }
 
-/** Says what to write in place of `JAVA_OPTS` of a conf file. */
+/** Returns the hint for a `JAVA_OPTS` line in `fe_conf` or `be_conf`: the `…_java_options` line to write instead. */
 export function hintForJavaOptsLine(written: string, kind: Kind, release: string): string {
   const where = ` beside \`${kind}_conf\`, in place of this line`;
   return rewriteHint(written, { name: `${kind}_java_options`, kind, where }, release);
@@ -85,7 +87,7 @@ function describeDroppedOptions(lost: readonly string[], kind: Kind): string {
   return ` That leaves out ${names}: an option begins with \`-\` and holds letters, digits and \`_ . : = / , @ % + -\`.${way}`;
 }
 
-/** Says how to write a line from a conf file of StarRocks, with every fault corrected at once. */
+/** Returns a hint with the corrected JVM options for a line that was copied from a conf file, with all faults fixed. */
 function rewriteHint(written: string, key: Key, release: string): string {
   const all = usable(written, key.kind);
   const options = all.filter(option => javaOption.test(option));
@@ -93,7 +95,10 @@ function rewriteHint(written: string, key: Key, release: string): string {
   return correctionHint(key, options, faultsOf(key, options, release)) + describeDroppedOptions(lost, key.kind);
 }
 
-/** Returns the options without those that the compiler writes itself, and with the folders of the container. */
+/**
+ * Splits a pasted line into JVM options, and drops those that the compiler writes itself. `$LOG_DIR` and
+ * `$STARROCKS_HOME` are replaced with their paths in the container.
+ */
 function usable(written: string, kind: Kind): string[] {
   const compiled = (kind === 'fe' ? renderFeConf({}) : renderBeConf({}))
     .split(/[\s"]+/)
@@ -127,8 +132,8 @@ const maskSecretOptions = (options: string): string =>
 function refuseForFe(option: string, name: string): Omit<SourceFinding, 'at'> | undefined {
   if (/^-(Xmx|XX:MaxHeapSize=)/.test(option))
     return {
-      // In an environment variable it is only a warning: the FE starts, and the option is either ignored or silently
-      // overrides the heap of the conf file.
+      // Only warn about a heap size in an environment variable: the FE still starts, and the option is either ignored
+      // or silently overrides the heap in fe.conf.
       code: isJvmOptionsVariable(name) ? 'W_JAVA_OPTION' : 'E_VALUE',
       message: `\`${option}\` is the heap of the FE.`,
       hint: 'Write it as `resources.fe_heap`.',
@@ -143,7 +148,9 @@ function refuseForFe(option: string, name: string): Omit<SourceFinding, 'at'> | 
 }
 
 interface Faults {
-  /** Options that an FE gets from the compiler. */
+  /**
+   * The user's options that conflict with what the compiler sets for an FE: the heap size and the garbage collector.
+   */
   readonly owned: readonly string[];
   readonly wrong: readonly JvmOptionProblem[];
 }
@@ -168,7 +175,7 @@ function checkLine(line: Line, options: readonly string[], release = ''): Source
     const message = `${running}, does not start with ${listed(fatal)}.`;
     return [{ code: 'E_VALUE', at, message: [...reasons.map(one => one.message), message].join(' '), hint: hint(all) }];
   }
-  // Only one error for each place is shown.
+  // Combine several reasons into one error, because only one error per position is shown.
   if (reasons.length > 1 && reasons.some(({ code }) => code === 'E_VALUE'))
     return [{ code: 'E_VALUE', at, message: reasons.map(one => one.message).join(' '), hint: hint(all) }];
   if (reasons.length > 0) return reasons.map(reason => ({ at, ...reason }));
@@ -179,7 +186,7 @@ function checkLine(line: Line, options: readonly string[], release = ''): Source
 
 const listed = (wrong: readonly JvmOptionProblem[]): string => joinWithAnd(wrong.map(({ option }) => `\`${option}\``));
 
-/** Says how to write the whole line, so that nobody has to correct one option after the other. */
+/** Returns a hint with the whole corrected line of JVM options, so that the user need not fix them one by one. */
 function correctionHint({ name, kind, where = '' }: Key, options: readonly string[], { owned, wrong }: Faults): string {
   const byOption = new Map(wrong.map(objection => [objection.option, objection.instead]));
   const right = options.filter(option => !owned.includes(option)).flatMap(option => byOption.get(option) ?? [option]);

@@ -30,12 +30,15 @@ const checkLevelLines = (lines: ConfLines, node: 'FE' | 'BE', levels: readonly s
 
 interface Form {
   readonly pattern: RegExp;
-  /** Completes `… must be`. */
+  /** The valid values in words, for the message "KEY must be …". */
   readonly what: string;
   readonly example: string;
 }
 
-/** An FE does not start with another roll interval, and writes no log file with another age (Log4jConfig.java). */
+/**
+ * The valid forms of an FE's log retention settings. With an invalid roll interval an FE does not start, and with an
+ * invalid age it writes no log file (Log4jConfig.java).
+ */
 const FE_RETENTION_FORMS: readonly (readonly [keys: RegExp, form: Form])[] = [
   [
     /_log_delete_age$/,
@@ -49,7 +52,7 @@ const FE_RETENTION_FORMS: readonly (readonly [keys: RegExp, form: Form])[] = [
   [/log_roll_(num|size_mb)$/, { pattern: /^[1-9]\d{0,6}$/, what: 'a number above 0', example: '10' }],
 ];
 
-/** A BE exits at startup with any other roll mode (logconfig.cpp). */
+/** The valid values of a BE's `sys_log_roll_mode`. A BE exits at startup with any other (logconfig.cpp). */
 const rollMode: Form = {
   pattern: /^(TIME-DAY|TIME-HOUR|SIZE-MB-[1-9]\d{0,8})$/,
   what: '`TIME-DAY`, `TIME-HOUR` or `SIZE-MB-` with a number',

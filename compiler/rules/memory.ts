@@ -10,17 +10,19 @@ export interface MemoryPlan {
   readonly heap_mib: number;
   /** Container limit of the FE in bytes, 0 for none. */
   readonly fe_container: number;
-  /** In the order of the host's BEs. */
+  /** For each BE of the host, in order: its `mem_limit`, and its container's limit in bytes (0 for none). */
   readonly be: readonly { readonly mem_limit: string; readonly container: number }[];
 }
 
-// StarRocks' own defaults, 8 GB of heap and 90 % for the BE, are too much for a machine that has both.
+// The default FE heap and BE memory share. StarRocks' own defaults, 8 GB and 90 %, apply to a node that has a machine
+// to itself. They are too much for a machine with both an FE and a BE, which gets lower ones.
 export const FE_HEAP_BYTES_ALONE = 8 * gibibyte;
 export const FE_HEAP_BYTES_BESIDE_BE = 4 * gibibyte;
 export const BE_MEMORY_PERCENT_ALONE = 90;
 export const BE_MEMORY_PERCENT_BESIDE_FE = 70;
 /**
- * If the BEs beside an FE may use more than this, the machine can run out of memory, and the kernel kills one of them.
+ * The most memory, in percent, that BEs should use on a machine that also has an FE. With more, the machine can run out
+ * of memory, and the kernel kills a node.
  */
 const mostPercentBesideFe = 80;
 /** The share of `resources.memory` for heap and BE limits; the rest is for memory that neither of them counts. */
@@ -45,7 +47,7 @@ export function checkMemory(draft: ClusterDraft): SourceFinding[] {
   });
 }
 
-/** No node works with less, so such an amount has the wrong unit. */
+/** The least memory that is accepted for a machine and for a node. A smaller amount must have the wrong unit. */
 const MIN_BYTES = { machine: gibibyte, node: 128 * mebibyte };
 
 function checkMinimums({ fe, be, resources }: DraftHost): SourceFinding[] {
@@ -70,8 +72,8 @@ function checkMinimums({ fe, be, resources }: DraftHost): SourceFinding[] {
 }
 
 /**
- * Refuses a percentage as `mem_limit` for a BE that is bound to NUMA nodes. The percentage is of the whole machine, so
- * Linux would kill the BE.
+ * Refuses a percentage as `mem_limit` for a BE that is bound to NUMA nodes. StarRocks takes the percentage of the whole
+ * machine's memory, which may exceed that of the NUMA nodes, so Linux would kill the BE.
  */
 const checkNumaPercentage = (host: DraftHost): SourceFinding[] =>
   host.be.flatMap(({ mem_limit, memory_nodes }) => {
@@ -82,7 +84,7 @@ const checkNumaPercentage = (host: DraftHost): SourceFinding[] =>
     return [{ code: 'E_MEMORY', at: (mem_limit ?? nodes).at, message, hint }];
   });
 
-/** Refuses `-Xms16g` with a heap of 8 GiB: the JVM does not start with it. */
+/** Refuses an initial heap (`-Xms`) above the FE's maximum heap, because the JVM would not start. */
 function checkInitialHeap(host: DraftHost): SourceFinding[] {
   const written = host.fe_java_options;
   const [, number, unit = ''] =
@@ -118,15 +120,16 @@ function planWithTotal(host: DraftHost, total: number): MemoryPlan {
   const ofBes = limits.reduce((sum, limit) => sum + limit, 0);
   return {
     heap_mib: Math.floor(heap / mebibyte),
-    // A container may use all that the others do not claim: a JVM needs more than its heap, and a BE more than its
-    // limit.
+    // Limit each container to the total minus the other services' shares, not to its own share: a JVM needs more than
+    // its heap, and a BE more than its `mem_limit`.
     fe_container: host.fe === null ? 0 : total - ofBes,
     be: limits.map(limit => ({ mem_limit: renderSize(limit), container: total - heap - (ofBes - limit) })),
   };
 }
 
 /**
- * Returns heap and BE limits in bytes. A percentage is of `total`, but StarRocks would take it of the whole machine.
+ * Returns the FE heap and each BE's limit in bytes. A percentage is converted here, as a share of `total`, because
+ * StarRocks would take it as a share of the whole machine.
  */
 function amounts({ fe, be, resources }: DraftHost, total: number): { heap: number; limits: number[] } {
   const usual = Math.floor(Math.min(FE_HEAP_BYTES_ALONE, total / 4) / mebibyte) * mebibyte;

@@ -17,7 +17,9 @@ export function monitoringOnHost(address: string, draft: ClusterDraft): Monitori
   return { ports, retention, alertmanager_files: containerFiles(monitoring.alertmanager_files, 'alertmanager') };
 }
 
-/** Ports of the host's monitoring by name, for the check against those of its other services. */
+/**
+ * Returns the ports of Prometheus, Alertmanager and Grafana on this host by name, for the check for port collisions.
+ */
 export function monitoringPorts(address: string, draft: ClusterDraft): Readonly<Record<string, Located<number>>> {
   const { monitoring } = draft;
   const ports = monitoringOnHost(address, draft)?.ports;
@@ -39,7 +41,9 @@ export function checkMonitoring(draft: ClusterDraft): SourceFinding[] {
   ];
 }
 
-/** Keys of alertmanager.yml with a secret. Each has a twin that names a file: `api_key_file`. */
+/**
+ * Matches the keys of alertmanager.yml that hold a secret. Each has a variant that reads a file, like `api_key_file`.
+ */
 const secretKey =
   /\b(\w*(?:password|secret|token|token_id|credentials|(?:api|routing|service|user)_key|webhook_url|slack_api_url)|api_url(?=["']?\s*:\s*["']?https:\/\/hooks\.slack))["']?\s*:\s*[^\s#]/;
 

@@ -4,16 +4,16 @@ import { FILE_START, type Span } from '../source/span.ts';
 
 /** Another cluster of the same repository. */
 export interface OtherCluster {
-  /** Name of its file, for people. */
+  /** The path of the cluster's file, for messages. */
   readonly file: string;
   readonly cluster: Cluster;
 }
 
 /**
- * Refuses machines of another cluster, whatever their ports: a deploy starts nothing beside the containers of another
- * cluster.
- * @param own the cluster, and the name of its file
- * @param places of its hosts in that file, in their order
+ * Refuses a machine that also belongs to another cluster of the repository, even with different ports. A deploy starts
+ * nothing on a machine that has another cluster's containers.
+ * @param own the cluster to check, and the name of its file
+ * @param places the position of each of its hosts in that file
  */
 export function checkOtherClusters(
   own: OtherCluster,

@@ -3,13 +3,16 @@ import { childNode, type YamlNode } from '../source/node.ts';
 
 interface Tool {
   readonly isFile: (root: YamlNode) => boolean;
-  /** The words for a sentence: `a topology of StarGo`. */
+  /** The kind of file, as messages name it, such as `a topology of StarGo`. */
   readonly name: string;
   /** Names the command to run instead. */
   readonly hint: (file: string) => string;
 }
 
-/** The suggested command overwrites the file. That is safe, because git or the other tool still has it. */
+/**
+ * Returns a hint to import the running cluster. The suggested command overwrites the file, which is safe because git or
+ * the other tool still has a copy.
+ */
 const importFromClusterHint = (file: string): string =>
   `If that cluster runs, \`npm run import -- --from ADDRESS --out ${file} --force\` with the address of an FE describes it.`;
 
@@ -58,7 +61,10 @@ export function detectUnimportableFile(root: YamlNode, out: string): { name: str
   return tool === undefined || tool.hint === importFromFileHint ? undefined : { name: tool.name, hint: tool.hint(out) };
 }
 
-/** Recognises a file of another program, which would only give an error for each of its keys. */
+/**
+ * Returns one error if the file is meant for another tool, such as Ansible or Docker Compose. Without this check, the
+ * user would get an error for each of its keys.
+ */
 export function checkFileOfOtherTool(root: YamlNode, file: string): SourceFinding | undefined {
   const tool = tools.find(({ isFile }) => isFile(root));
   if (tool === undefined) return undefined;

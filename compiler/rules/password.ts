@@ -3,14 +3,14 @@ import { parseBooleanWord } from '../forms/value-kinds.ts';
 import type { ClusterDraft } from './draft.ts';
 import { isEnvVariableName } from './secret-detection.ts';
 
-/** Ends the hint about a secret in cluster.yaml. */
+/** The last clause of each hint about a secret that was found in cluster.yaml. */
 export const CHANGE_SECRET_HINT = 'if this is a real one and was committed, change it.';
 
 const namesPassword = /(PASSWORD|PASSWD|PASSPHRASE|PWD|SECRET|(^|_)(PASS|PW))\d?(_|$)/;
 
 /**
- * True if the text is surely the name of a variable, not a password in capital letters: only a name may appear in a
- * log.
+ * Whether the text is surely the name of a password's environment variable, and not a password in capital letters. Only
+ * a name may appear in a log.
  */
 export const isPasswordVariable = (text: string): boolean => isEnvVariableName(text) && namesPassword.test(text);
 

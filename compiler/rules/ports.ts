@@ -25,7 +25,7 @@ export function confPortsOfFe(lines: ConfLines): ConfPorts {
 
 export const confPortsOfBe = (lines: ConfLines): ConfPorts => portsAmong(lines, BE_CONF_PORTS);
 
-/** Leaves out 0 and -1, with which a port stays closed. */
+/** Returns the ports that the conf lines with these names open. It skips 0 and -1, which keep a port closed. */
 const portsAmong = (lines: ConfLines, names: readonly string[]): ConfPorts =>
   Object.fromEntries(
     lines.flatMap(({ name, value }) => {

@@ -18,7 +18,7 @@ export function proxyOnHost(address: string, draft: ClusterDraft): ClientProxy |
   return { ...settings, hosts: [...new Set(hosts.flatMap(host => host ?? []))] };
 }
 
-/** Ports of the host's proxy by name, for the check against those of its other services. */
+/** Returns the ports of HAProxy on this host by name, for the check for port collisions. */
 export function proxyPorts(address: string, draft: ClusterDraft): Readonly<Record<string, Located<number>>> {
   const at = namedOn(address, draft)?.at;
   const proxy = proxyOnHost(address, draft);
@@ -36,13 +36,13 @@ export const checkProxy = (draft: ClusterDraft): SourceFinding[] => [
   ...checkMovingAddress(draft),
 ];
 
-/** The limit exists because each keepalived lists all others in its settings, and sends each of them heartbeats. */
+/** The most hosts that may share a virtual IP. Each keepalived lists all the others and sends heartbeats to each. */
 const MAX_KEEPALIVED_HOSTS = 100;
 
 function checkMovingAddress({ clients, hosts }: ClusterDraft): SourceFinding[] {
   if (clients?.address === undefined) return [];
   const { value, at } = clients.address;
-  // keepalived talks to its peers in the IP version of the address that it moves, so both must match.
+  // The virtual IP must have the same IP version as the hosts, because keepalived uses that version to reach its peers.
   const hasIpv6 = hosts.some(({ address }) => isIpv6(address?.value ?? ''));
   const version = hasIpv6 ? 'IPv6' : 'IPv4';
   const free = `Write an ${version} address of the same network that no machine has, and that DHCP gives to none.`;
@@ -60,7 +60,7 @@ function checkMovingAddress({ clients, hosts }: ClusterDraft): SourceFinding[] {
   const malformed = checkMachineAddress(clients.address);
   if (malformed.length > 0) return malformed.map(one => (one.code === 'E_ADDRESS' ? one : { ...one, hint: free }));
   if (isLoopback(value)) return refuse('which no other machine can reach', free);
-  // keepalived would move the address away from that machine, and cut off its nodes.
+  // Refuse a virtual IP that is a machine's own address: keepalived would move it away and cut off that machine.
   const owned = hosts.flatMap(({ address, ssh }) => [address, ssh.ssh_host, ssh.bastion.host]);
   if (owned.some(one => one?.value === value)) return refuse('which belongs to a machine', free);
   if (clients.hosts.length > MAX_KEEPALIVED_HOSTS)

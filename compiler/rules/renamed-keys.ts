@@ -6,8 +6,8 @@ import type { Span } from '../source/span.ts';
 const ofAlertmanager: ReadonlyMap<string, string> = new Map([['alertmanager.yaml', 'alertmanager.yml']]);
 
 /**
- * Former names of keys, ours or StarRocks' own, with the present ones, by the mapping that holds them ('' for the file
- * itself).
+ * Maps former names of keys, this project's or StarRocks', to their present names. The outer key is the name of the
+ * parent mapping, or '' for the top level of the file.
  */
 const renamed: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
   ['', new Map([['replication_num', 'default_replication_num']])],
@@ -62,7 +62,7 @@ const twice = (name: string, today: string, at: Span, other: Span): SourceFindin
   related: [{ at: other, message: `\`${today}\` is written here` }],
 });
 
-/** Returns the old name of a port, or undefined. An edit of an old file needs it to find the key. */
+/** Returns the former name of a port's key, or undefined. Editing ports needs it, because a file may still use it. */
 export function legacyPortName(port: string): string | undefined {
   return [...(renamed.get('ports') ?? [])].find(([, today]) => today === port)?.[0];
 }

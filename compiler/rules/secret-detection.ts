@@ -14,8 +14,8 @@ export const ENV_NAME_PATTERN = '[A-Z_][A-Z0-9_]*';
 const variable = new RegExp(`^${ENV_NAME_PATTERN}$`);
 
 /**
- * StarRocks' own keys are in lower case, so a secret with a name in capitals is an environment variable of the
- * container.
+ * Whether a name has the upper-case form of an environment variable. StarRocks' conf keys are in lower case, so this
+ * tells the two apart in `fe_secrets` and `be_secrets`.
  */
 export const isEnvVariableName = (name: string): boolean => variable.test(name);
 
@@ -36,10 +36,13 @@ const secretForm = /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.
 const isCertainSecret = (name: string, value: string): boolean =>
   isSecretKey(name) || isAwsAccessKey(value) || secretForm.test(value);
 
-/** The user of a URL may be a token. Azure's URLs have the name of a container in that place. */
+/** Matches a URL with a user part, which may be a token. Azure URLs are exempt: they have a container's name there. */
 const urlWithUser = /(?<!(?:abfs|wasb)s?:)\/\/[^\s/]*@/;
 
-/** Also accepts likely secrets, but not a path: a variable such as GOOGLE_APPLICATION_CREDENTIALS only names a file. */
+/**
+ * Whether a value is certainly or probably a secret. A path under a name such as GOOGLE_APPLICATION_CREDENTIALS does
+ * not count, because it only names a file.
+ */
 const isLikelySecret = (name: string, value: string): boolean =>
   isCertainSecret(name, value) || urlWithUser.test(value) || (/TOKEN|CREDENTIAL/.test(name) && !value.startsWith('/'));
 
@@ -49,24 +52,30 @@ export const secretProperties = (text: string): (readonly [name: string, value: 
     .map(([, name = '', value = '']) => [name, value] as const)
     .filter(([name, value]) => isLikelySecret(name.replaceAll('.', '_'), value));
 
-/** Returns the secrets in a setting or a variable: those of its properties, or else its whole value, or none. */
+/**
+ * Returns the secret parts of a setting's value: the values of secret `name=value` pairs inside it, or else the whole
+ * value if that is a secret. Returns [] if there is no secret.
+ */
 export function secretsIn(name: string, value: string): string[] {
   const parts = isSecretKey(name) ? [] : secretProperties(value).map(([, secret]) => secret);
   return parts.length === 0 && isLikelySecret(name, value) ? [value] : parts;
 }
 
-/** Tells whether a setting or a variable may hold a secret. No page shows such a value, and no import writes it. */
+/** Whether a setting or variable may hold a secret. Such a value is never displayed, and an import never writes it. */
 export const holdsSecret = (name: string, value: string): boolean => secretsIn(name, value).length > 0;
 
 /** Returns the value, or `…` if it may be a secret, because hints end up in logs. */
 export const hideIfSecret = (name: string, value: string): string => (holdsSecret(name, value) ? '…' : value);
 
-/** Tells whether a line of cluster.yaml holds a secret beyond doubt. A guess must not keep a file from compiling. */
+/**
+ * Whether a line of cluster.yaml certainly holds a secret. This is stricter than `holdsSecret`, because a mere guess
+ * must not keep a file from compiling.
+ */
 export const isSurelySecret = ({ name, value }: ConfLine): boolean => isCertainSecret(name, confValueText(value));
 
 /**
- * Reports a secret without repeating it.
- * @param way the hint for keeping it out of git. With it the finding is an error, without it a warning.
+ * Returns a finding about a secret in cluster.yaml, without quoting the secret.
+ * @param way a hint on how to keep the secret out of git. If it is given the finding is an error, otherwise a warning.
  */
 export const secretInGitFinding = (name: string, at: Span, way?: string): SourceFinding => ({
   code: way === undefined ? 'W_CONF_SECRET' : 'E_CONF_SECRET',
@@ -85,7 +94,10 @@ const secretText = [
 /** Tells whether the text of a configuration file holds a secret. */
 export const fileTextHasSecret = (text: string): boolean => secretText.some(sign => sign.test(text));
 
-/** Reports environment variables with a secret. @param owner the key that keeps them out of git */
+/**
+ * Reports secrets that are written in plain text under `fe_env` or `be_env`.
+ * @param owner the key under which the hint tells the user to put them
+ */
 export const checkPlaintextEnvSecrets = (variables: ConfLines, owner: 'fe_secrets' | 'be_secrets'): SourceFinding[] =>
   variables.flatMap(line => {
     if (!isSurelySecret(line)) return [];
@@ -129,8 +141,8 @@ export interface PreviousOutput {
 const LITERAL_SETTING = /^(?:([\w.]+) = (?!\$\{SECRET_)| +- ["']?(\w+)=)/gm;
 
 /**
- * Turns the error about a secret into a warning if generated/ already has that setting, because the cluster runs with
- * it. A new secret stays an error.
+ * Downgrades the error about a plain-text secret to a warning if generated/ already has that setting, because the
+ * cluster already runs with it. A new secret stays an error.
  * @param text the file to which the findings refer
  */
 export function softenErrorsForCompiledSecrets(

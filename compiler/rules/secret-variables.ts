@@ -5,10 +5,13 @@ import { type ClusterDraft, checkEachHost } from './draft.ts';
 import { CHANGE_SECRET_HINT } from './password.ts';
 import { confSecrets, envSecrets, isAwsAccessKey, isEnvVariableName, suggestEnvName } from './secret-detection.ts';
 
-/** Returns the environment variable of the container that holds the value. */
+/** Returns the name of the container's environment variable for a secret: `SECRET_` and the key, for a conf key. */
 const variableOf = (name: string): string => (isEnvVariableName(name) ? name : `SECRET_${name.toUpperCase()}`);
 
-/** Returns lines for the conf file, in which StarRocks fills in the values itself. */
+/**
+ * Returns a conf line `key = ${SECRET_KEY}` for each secret conf key. StarRocks fills in the value from the
+ * environment.
+ */
 export const secretConfLines = (secrets: ConfLines): Record<string, string> =>
   Object.fromEntries(
     secrets.flatMap(({ name }) => (isEnvVariableName(name) ? [] : [[name, `\${${variableOf(name)}}`] as const])),

@@ -46,8 +46,8 @@ export function sharedDataBucket({ shared_data: shared }: ClusterDraft): BucketS
 }
 
 /**
- * Returns lines for fe.conf. The deploy creates the storage volume by SQL, because a volume in fe.conf would need its
- * credentials there.
+ * Returns the fe.conf settings of a shared-data cluster. They define no storage volume, because its credentials would
+ * then be in fe.conf; the deploy creates the volume by SQL instead.
  */
 export const sharedDataConfLines = ({ shared_data }: ClusterDraft): Readonly<Record<string, string>> =>
   shared_data === undefined
@@ -88,8 +88,8 @@ function checkLocation(shared: DraftSharedData, version: Located<string> | undef
 }
 
 /**
- * Only warns of an unnamed folder. An FE accepts it, and the location of a running cluster cannot change, so an error
- * would leave that cluster no way out.
+ * Warns of `.`, `..` or `//` in the path of the storage location. This is not an error, because an FE accepts such a
+ * path, and a running cluster cannot change its location to fix it.
  */
 function checkFolders({ location }: DraftSharedData): SourceFinding[] {
   if (location === undefined || !hasDotOrEmptyPathSegment(location.value)) return [];
@@ -98,8 +98,8 @@ function checkFolders({ location }: DraftSharedData): SourceFinding[] {
 }
 
 /**
- * Checks that a bucket has a region or endpoint, and a login. StarRocks would refuse it only when the cluster is
- * founded.
+ * Checks that a bucket has a region or an endpoint, and credentials. StarRocks would report their absence only later,
+ * while the cluster is being created.
  */
 function checkBucket(location: Located<string>, shared: DraftSharedData): SourceFinding[] {
   const has = (name: string): boolean => hasBucketProperty(shared, `aws.s3.${name}`);
@@ -122,8 +122,8 @@ function checkBucket(location: Located<string>, shared: DraftSharedData): Source
 }
 
 /**
- * Refuses unknown S3 properties, but only for releases that the list covers. If `checkBucketSettings` recognises a
- * misspelling, its hint wins.
+ * Refuses S3 properties that are not in `S3_VOLUME_PROPERTIES`, unless the release is newer than that list. For a
+ * misspelt property, the more specific error of `checkBucketSettings` is shown instead.
  */
 function unknownProperties(
   { properties, secrets }: DraftSharedData,
@@ -196,7 +196,10 @@ function refuseBeSettings({ root }: ClusterDraft): SourceFinding[] {
     }));
 }
 
-/** Warns of `be: none` at a host that gets a compute node all the same: its writer may want an FE alone. */
+/**
+ * Warns if a host of a shared-data cluster has `be: none`. The user may want only an FE there, but the host still gets
+ * a compute node.
+ */
 function unwantedComputeNodes({ root }: ClusterDraft): SourceFinding[] {
   if (childNode(childNode(root, 'defaults'), 'cn') !== undefined) return [];
   return listItems(childNode(root, 'hosts')).flatMap((entry): SourceFinding[] => {

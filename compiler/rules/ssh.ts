@@ -67,7 +67,7 @@ function extractHostKey(written: string): string | undefined {
   const print = fingerprint.exec(written)?.[1];
   if (print !== undefined) return print;
   const [, type, base64 = ''] = PUBLIC_KEY.exec(written) ?? [];
-  // A key of 16,384 bits has 45 lines of 64 characters.
+  // Look at no more than 64 pieces of a folded key: even a key of 16,384 bits has only 45 lines of 64 characters.
   const words = base64.trim().split(/\s+/).slice(0, 64);
   const whole = words.map((_, index) => words.slice(0, index + 1).join('')).find(isCompleteKey);
   return whole === undefined ? undefined : `${type} ${whole}`;

@@ -1,4 +1,6 @@
-/** The lines with which StarRocks' own fe.conf describes object storage, and their places under `shared_data`. */
+/**
+ * Recognises the fe.conf settings that describe object storage, and translates them to `shared_data` of cluster.yaml.
+ */
 
 import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { plural } from '../diagnostics/wording.ts';
@@ -7,7 +9,7 @@ import { type ConfLine, type ConfLines, confValueText } from '../schema/settings
 import { asksForSharedData } from './draft.ts';
 import { holdsSecret, isSurelySecret, secretInGitFinding, suggestEnvName } from './secret-detection.ts';
 
-/** Settings of fe.conf from which StarRocks can make a storage volume itself. */
+/** Whether this is one of the fe.conf keys from which StarRocks can create a storage volume by itself. */
 export const isStorageKey = (key: string): boolean =>
   /^(aws_s3|azure_blob|azure_adls2|gcp_gcs)_|^cloud_native_(storage_type|hdfs_url)$|^enable_load_volume_from_conf$/.test(
     key,
@@ -17,7 +19,7 @@ export const isStorageKey = (key: string): boolean =>
 export const volumePropertyName = (key: string): string =>
   key.replace(/^(aws|azure|gcp)_(s3|blob|adls2|gcs)_/, '$1.$2.');
 
-/** The keys that hold a location, with its scheme. */
+/** Maps each fe.conf key that holds a storage location to the URL scheme of that location. */
 const schemes: ReadonlyMap<string, string> = new Map([
   ['aws_s3_path', 's3'],
   ['azure_blob_path', 'azblob'],
@@ -26,10 +28,10 @@ const schemes: ReadonlyMap<string, string> = new Map([
   ['cloud_native_hdfs_url', 'hdfs'],
 ]);
 
-/** A line of fe.conf in the terms of `shared_data`. */
+/** The setting under `shared_data` that is equivalent to a storage line of fe.conf. */
 export type SharedDataSetting =
   | { readonly under: 'location'; readonly value: string }
-  /** The value of a secret is the name of a variable. */
+  /** Under `secrets`, `value` is the name of an environment variable, not the secret itself. */
   | { readonly under: 'properties' | 'secrets'; readonly name: string; readonly value: string };
 
 interface FeLines {
@@ -38,10 +40,11 @@ interface FeLines {
 }
 
 /**
- * Translates a line of fe.conf. Returns undefined if `shared_data` implies the line, as it does the type of storage.
+ * Translates a storage line of fe.conf to its setting under `shared_data`. Returns undefined if no setting is needed,
+ * as for the type of storage, which follows from the location.
  */
 export function toSharedDataSetting(line: ConfLine, { fe_conf, fe_secrets }: FeLines): SharedDataSetting | undefined {
-  // StarRocks has no line for the bucket alone, but people write one.
+  // Also read `aws_s3_bucket`. StarRocks has no such key, but people write it.
   const [bucket, path] = ['aws_s3_bucket', 'aws_s3_path'].map(key => fe_conf.find(({ name }) => name === key));
   if (bucket !== undefined && (line === bucket || line === path))
     return line === (path ?? bucket) ? { under: 'location', value: inBucket(bucket, path) } : undefined;
@@ -49,7 +52,8 @@ export function toSharedDataSetting(line: ConfLine, { fe_conf, fe_secrets }: FeL
   const scheme = schemes.get(line.name);
   const name = volumePropertyName(line.name);
   if (name === line.name && scheme === undefined) return undefined;
-  // Somebody may have written the secret itself in place of a variable, and hints end up in logs.
+  // For a secret, suggest a variable name and never copy the written value: it may be the secret itself, and hints end
+  // up in logs.
   if (fe_secrets.includes(line) || holdsSecret(name, value))
     return scheme === undefined ? { under: 'secrets', name, value: suggestEnvName(name) } : undefined;
   if (scheme === undefined) return { under: 'properties', name, value };

@@ -65,8 +65,8 @@ export function checkFollowers({ hosts, hostsKey }: ClusterDraft): SourceFinding
 }
 
 /**
- * Refuses fewer BEs than replicas, because every CREATE TABLE would fail. The compiler never derives the number, so the
- * hint names it.
+ * Refuses a cluster with fewer BEs than `default_replication_num`, because every CREATE TABLE would fail. The compiler
+ * never lowers the number by itself; the hint tells the user which number to write.
  */
 export function checkReplication({
   hosts,
@@ -111,13 +111,13 @@ export function checkReplication({
   ];
 }
 
-/** Refuses a host without a service, and finds settings of BEs that the host does not have. */
+/** Refuses a host that runs no service, and reports settings for a BE that the host does not have. */
 export function checkServices({ hosts, monitoring, clients, shared_data }: ClusterDraft): SourceFinding[] {
   const beside = new Set([monitoring?.host, ...(clients?.hosts ?? [])].map(host => host?.value));
   return hosts.flatMap(host => [
     ...surplusInstances(host),
     ...(beside.has(host.address?.value) ? [] : checkHasService(host)),
-    // With `shared_data`, another rule refuses these ports.
+    // If the file has `shared_data`, `checkSharedData` already refuses BE ports.
     ...(shared_data === undefined ? checkPortsWithoutBe(host) : []),
   ]);
 }
@@ -143,20 +143,20 @@ function checkHasService({ fe, be, at, address }: DraftHost): SourceFinding[] {
   return [{ code: 'E_NO_SERVICE', at, message, hint: 'Give it one of them, or delete the entry.' }];
 }
 
-/** Findings that count machines or add up memory. */
+/** The codes of findings that depend on counting machines or adding up memory. */
 const CLUSTER_WIDE_CODES: ReadonlySet<DiagnosticCode> = new Set<DiagnosticCode>([
   ...(['E_REPLICATION', 'W_REPLICATION_HOSTS', 'E_NO_BE'] as const),
   ...(['W_FOLLOWERS_EVEN', 'W_FOLLOWERS_MANY', 'E_MEMORY', 'W_MEMORY_SHARED'] as const),
 ]);
 
-/** Errors that leave open what a line means. */
+/** The codes of errors that mean that the compiler could not understand a line. */
 const UNREADABLE_LINE_CODES: ReadonlySet<DiagnosticCode> = new Set<DiagnosticCode>([
   ...(['E_YAML_SYNTAX', 'E_UNKNOWN_KEY', 'E_MISSING_KEY', 'E_TYPE', 'E_VALUE', 'E_FORMAT', 'E_ADDRESS'] as const),
 ]);
 
 /**
- * Drops findings about the whole cluster while any line is not understood. A user who followed them would lower the
- * replicas or the memory because of a typo.
+ * Drops the findings about replica counts, follower counts and memory if any line of the file was not understood. They
+ * may be caused by that line, and a user who followed them would lower replicas or memory because of a typo.
  */
 export const dropClusterAdviceIfLinesUnreadable = (findings: readonly SourceFinding[]): readonly SourceFinding[] =>
   findings.some(({ code }) => UNREADABLE_LINE_CODES.has(code))

@@ -10,7 +10,10 @@ const dangerous = /[\p{Cc}$`"'\\]/u;
 /** Whether the text has only characters that are allowed under every key. */
 export const hasOnlySafeCharacters = (text: string): boolean => !dangerous.test(text);
 
-/** Conf values may hold `${STARROCKS_HOME}`: StarRocks fills it in, and its own conf files use it. */
+/**
+ * Matches the characters that are refused in conf values. `${STARROCKS_HOME}` is allowed, because StarRocks fills it in
+ * and its own conf files use it.
+ */
 const REFUSED_IN_CONF = /[\p{Cc}`"'\\]|\$(?!\{STARROCKS_HOME\})/u;
 
 /**
@@ -21,8 +24,8 @@ const REFUSED_IN_CONF = /[\p{Cc}`"'\\]|\$(?!\{STARROCKS_HOME\})/u;
 const REFUSED_IN_LOGIN = /[\p{Cc}`"'\\]|^\$(?![a-z])|\$[{(]/u;
 
 /**
- * Keys below which fewer characters are refused. Almost all are allowed in texts that only containers read, and the
- * compiler escapes them for Compose.
+ * The keys under which fewer characters are refused, each with the pattern of those that still are. Environment
+ * variables and embedded files allow almost all, because only containers read them and the compiler escapes them.
  */
 const RELAXED_KEYS: ReadonlyMap<string, RegExp> = new Map([
   ['fe_conf', REFUSED_IN_CONF],

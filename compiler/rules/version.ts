@@ -5,7 +5,10 @@ import { childNode, type YamlNode } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
 import type { ClusterDraft } from './draft.ts';
 
-/** Returns a release of the series that a text names. Another series would be an upgrade that nobody asked for. */
+/**
+ * Returns a release to suggest for an invalid version: the newest patch of the same minor version, because another
+ * minor version would be an unwanted upgrade. Falls back to the recommended release.
+ */
 function releaseLike(text: string): string {
   const [, major, minor] = /(\d+)\.(\d+)/.exec(text) ?? [];
   return knownSeries(`${Number(major)}.${Number(minor)}`)?.newest ?? RECOMMENDED_RELEASE;

@@ -13,7 +13,7 @@ const { http_port, rpc_port, query_port, edit_log_port } = schemaDefinitions;
 export const CLUSTER_SCHEMA = { properties: ofCluster };
 /** The settings of a machine, apart from its services and their ports. */
 export const HOST_SCHEMA = { properties: { ...ofHosts, maintenance, disks_lost, ssh } };
-/** The settings that only a machine itself can have. */
+/** The schema of the keys that are read from a host's own entry, rather than from `defaults`. */
 export const HOST_ONLY_SCHEMA = { properties: { maintenance, disks_lost, ssh, address } };
 /** The settings that each BE of a machine can have. */
 export const BE_SCHEMA = { properties: { storage, mem_limit, cpuset, memory_nodes } };
@@ -41,7 +41,7 @@ type AsWritten<N> = N extends { readonly additionalProperties: { readonly type: 
       : TypeOfSchemaExamples<N>;
 
 export type WrittenDefaults = AsWritten<typeof schemaDefinitions.defaults>;
-/** The long form of a host. */
+/** An entry of `hosts` that is written as a mapping rather than as a bare address. */
 export type WrittenHost = Exclude<AsWritten<typeof schemaDefinitions.host>, string> & { address: string };
 export type WrittenBePorts = AsWritten<typeof schemaDefinitions.ports>;
 export type WrittenStorageFolder = AsWritten<typeof schemaDefinitions.storage.items> & { path: string };

@@ -13,14 +13,14 @@ export interface SchemaKey {
   readonly types: readonly string[];
   readonly values: readonly string[] | null;
   readonly description: string;
-  /** In words or as YAML flow; null for a required key. */
+  /** The key's default, described in words or as inline YAML; null for a required key. */
   readonly default: string | null;
   readonly examples: readonly unknown[];
   /** What a deploy does to a running cluster if this key changes; null for a mapping that only holds other keys. */
   readonly edit: KeyChangeImpact | null;
 }
 
-/** Keywords for editors, the README and tests; the validator ignores them. */
+/** The custom keywords in cluster.schema.json. Editors, the README and tests read them; the validator ignores them. */
 export const ANNOTATION_KEYWORDS = ['patternErrorMessage', 'x-default', 'x-edit', 'x-kind'];
 
 export interface SchemaNode {
@@ -57,8 +57,8 @@ export const schemaOfKey = ({ properties = {} }: SchemaNode, name: string): Sche
   Object.hasOwn(properties, name) ? properties[name] : undefined;
 
 /**
- * The kinds of mappings whose lines StarRocks reads. FEs read the properties of a storage volume as they read their
- * conf file.
+ * The mappings of cluster.yaml whose entries go to StarRocks as settings. `volume` means the properties of a storage
+ * volume, which an FE parses in the same way as its conf file.
  */
 export type ConfMappingKind = 'fe_conf' | 'be_conf' | 'volume';
 
@@ -140,9 +140,9 @@ export interface KeyChangeImpact {
   readonly class: KeyChangeImpactKind;
   /** The services whose containers the deploy recreates; only `restart` and `rolling` have them. */
   readonly services: 'FE' | 'BE' | 'BE and FE' | null;
-  /** True if the edit divides the memory of a machine anew: its other services restart too if their share changes. */
+  /** True if a change redistributes a machine's memory, so that other services restart too if their share changes. */
   readonly shares: boolean;
-  /** Further facts, in sentences; for `immutable`, the steps to take instead. */
+  /** Extra sentences for the documentation. For an `immutable` key, they say what to do instead of changing it. */
   readonly note: string | null;
 }
 
@@ -177,7 +177,10 @@ const RESTARTS = {
 
 const ROLLS = { FE: 'the FEs', BE: 'the BEs', 'BE and FE': 'all nodes, role by role' } as const;
 
-/** Returns the end of a sentence that begins with `A change later`, with its full stop. */
+/**
+ * Describes what a deploy does when a key changes, for the documentation. The text completes a sentence that begins
+ * with `A change later`, and includes the full stop.
+ */
 export function describeKeyChangeImpact(edit: KeyChangeImpact): string {
   const { services, shares, note } = edit;
   const what = services === null ? '' : ` ${(edit.class === 'rolling' ? ROLLS : RESTARTS)[services]}`;

@@ -28,7 +28,10 @@ function sshSynonyms(owner: string): Readonly<Record<string, string>> {
   return Object.fromEntries(pairs);
 }
 
-/** Marks a target next to the current mapping: the memory of a BE belongs under `be`, not under `resources`. */
+/**
+ * A prefix for a key path that starts at the parent mapping, as in a file path. For example, a BE's memory written
+ * under `resources` belongs at `../be.mem_limit`.
+ */
 const BESIDE = '../';
 const MEMORY_SYNONYMS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['fe_memory', 'fe_mem', 'fe_mem_limit', 'fe_xmx'].map(name => [name, 'fe_heap'])),
@@ -106,7 +109,7 @@ interface Move {
 class KeyRelocator {
   readonly findings: SourceFinding[] = [];
   private readonly keys: readonly SchemaKey[] = schemaKeys();
-  /** Entries for other parts of the file. They wait until `visit` has seen the whole file. */
+  /** Misplaced entries that belong in another part of the file. `settle` inserts them after `visit` has finished. */
   private readonly moves: Move[] = [];
 
   visit(node: YamlNode, reference: SchemaNode, path: string): YamlNode {
@@ -129,7 +132,7 @@ class KeyRelocator {
   }
 
   private place(owner: MapNode, path: string, name: string, entry: MapEntry): MapNode {
-    // These keys stay where they are, because the validator explains them.
+    // Do not move a key for which the schema validator has a more specific hint.
     const target = hasSpecificUnknownKeyHint(path, name) ? undefined : this.targetOf(path, name, entry.value);
     if (target === undefined) return put(owner, [name], entry);
     if (target.includes(BESIDE)) return this.leaveOut(owner, path, name, entry, target.split(BESIDE)[1] ?? '');
@@ -157,7 +160,7 @@ class KeyRelocator {
     return owner;
   }
 
-  /** Reports an entry that belongs beside its mapping, and goes on without it. */
+  /** Reports an entry that belongs in a sibling of its mapping, and returns the mapping without that entry. */
   private leaveOut(owner: MapNode, path: string, name: string, entry: MapEntry, target: string): MapNode {
     const [key = '', inner] = target.split('.');
     this.findings.push({
@@ -169,7 +172,10 @@ class KeyRelocator {
     return owner;
   }
 
-  /** Returns the user's value, or the role of an FE that it means. */
+  /**
+   * Returns the value to show in the hint for a misplaced key. This is the value as written, except that a word for an
+   * FE role, such as `leader`, is replaced with the valid one, such as `follower`.
+   */
   private valueFor(target: string, entry: MapEntry): string {
     return this.roleFor(target, entry) ?? previewValue(entry.value, lastOf(target));
   }
@@ -187,7 +193,8 @@ class KeyRelocator {
     if (other !== undefined) return childKeyPath(path, other);
     const fitting = this.keys.filter(key => fits(value, key.types) && !key.path.slice(path.length).includes('[]'));
     const here = fitting.filter(({ owner }) => owner === path);
-    // Keep the service prefix: `be_heap` is no typo of `fe_heap`, nor `be_memory` of `memory`.
+    // Suggest only keys with the same service prefix: `be_heap` is not a typo of `fe_heap`, nor `be_memory` of
+    // `memory`.
     const [service = ''] = /^(fe|be|cn)_/.exec(plain) ?? [];
     const near = nearestMatch(
       plain,

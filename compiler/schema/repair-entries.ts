@@ -16,8 +16,8 @@ import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, sche
 import { guessFeRole, previewValue } from './suggestions.ts';
 
 /**
- * Reads mappings whose keys hold a part of their value, such as `{address:192.168.1.12}` or
- * `192.168.1.12: { fe: none }`, as they are meant, so that the mistake does not cause further errors.
+ * Repairs mappings in which YAML took a value for a key, such as `{address:192.168.1.12}` or `192.168.1.12: { fe: none
+ * }`, so that the mistake does not cause further errors.
  * @returns the corrected file, and an error for each such mapping that shows what to write
  */
 export function repairMisparsedMappings(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
@@ -40,7 +40,7 @@ function repairNode(node: YamlNode, reference: SchemaNode, findings: SourceFindi
   return mapEntryValues(named, (value, name) => repairNode(value, schemaOfKey(described, name) ?? {}, findings));
 }
 
-/** Between braces, YAML reads `fe:observer` as one key without a value. */
+/** Repairs and reports a missing blank after a colon: YAML reads `{fe:observer}` as one key without a value. */
 function splitAtColons(map: MapNode, findings: SourceFinding[]): MapNode {
   const split = [...map.entries].map(([name, entry]): [string, MapEntry] => {
     const [, key, value] = /^([\w.]+):([^\s:/].*|\/(?!\/).*)$/.exec(name) ?? [];
@@ -59,7 +59,10 @@ function splitAtColons(map: MapNode, findings: SourceFinding[]): MapNode {
   return mended;
 }
 
-/** Between braces, YAML reads `audit_log_modules: slow_query, query` as two keys, the second without a value. */
+/**
+ * Repairs and reports an unquoted comma in a value between braces: YAML reads `{ audit_log_modules: slow_query, query
+ * }` as two keys, the second without a value.
+ */
 function rejoinAtCommas(map: MapNode, findings: SourceFinding[]): MapNode {
   const entries: [string, MapEntry][] = [];
   const joined = new Map<string, ScalarNode>();
@@ -85,7 +88,10 @@ function rejoinAtCommas(map: MapNode, findings: SourceFinding[]): MapNode {
     : mapEntryValues({ ...map, entries: new Map(entries) }, (value, name) => joined.get(name) ?? value);
 }
 
-/** People copy `key = x` from a conf file as `key: = x`. StarRocks would then get the value `= x`. */
+/**
+ * Removes and reports a leading `=` in a value. People copy `key = x` from a conf file as `key: = x`, and StarRocks
+ * would then get the value `= x`.
+ */
 const withoutEquals = (map: MapNode, findings: SourceFinding[]): MapNode =>
   mapEntryValues(map, (value, name) => {
     const [, meant] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.source) ?? []) : [];
@@ -99,11 +105,14 @@ const withoutEquals = (map: MapNode, findings: SourceFinding[]): MapNode =>
     return scalar(meant, value.at);
   });
 
-/** The span of a quoted value includes the quotes, so it is longer than the text. */
+/** Whether a scalar was written without quotes. The span of a quoted value is longer than its text. */
 const isUnquoted = (node: YamlNode | undefined): node is ScalarNode =>
   node?.kind === 'scalar' && node.source.length === node.at.end - node.at.start;
 
-/** Reads machines or folders that are keys of one mapping, as in an inventory of Ansible, as a list. */
+/**
+ * Converts a mapping whose keys are addresses or folders, as in an Ansible inventory, to the list that cluster.yaml
+ * expects, and reports the mistake. Returns null for any other mapping.
+ */
 function listOf(map: MapNode, item: SchemaNode, findings: SourceFinding[]): YamlNode | null {
   const [identity = ''] = item.required ?? [];
   const names = [...map.entries];

@@ -11,8 +11,8 @@ import { FILE_START, type Located, type Span } from '../source/span.ts';
 import { resolveSchemaRef, type SchemaDefinitions, type SchemaNode, schemaTypes } from './keys.ts';
 
 /**
- * Follows a `$ref` in a type. TypeScript does not see the strings of a JSON file, so a `$ref` must point to the
- * definition that has the name of its key.
+ * Resolves a schema's `$ref` at the type level. TypeScript types the strings of a JSON file only as `string`, so the
+ * definition is looked up by `Key`. Each `$ref` must therefore point to the definition that is named like its key.
  */
 export type ResolvedSchema<N, Key> = N extends { readonly $ref: string }
   ? SchemaDefinitions[Key & keyof SchemaDefinitions]
@@ -20,7 +20,7 @@ export type ResolvedSchema<N, Key> = N extends { readonly $ref: string }
 
 export type TypeOfSchemaExamples<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
 
-/** Lines of a mapping whose keys are free, such as `fe_conf`. */
+/** The entries of a mapping that allows arbitrary keys, such as `fe_conf`. */
 export type ConfLines = readonly ConfLine[];
 
 export interface ConfLine {
@@ -64,7 +64,7 @@ export function readSettings<N extends SchemaNode>(schema: N, nodes: YamlNodesBy
 
 /** The cache key for a value that the file does not have. */
 const NOT_WRITTEN = {};
-/** Caches by node, because thousands of machines can inherit the same node from `defaults`. */
+/** Cached results by YAML node and schema, because thousands of machines can inherit one node from `defaults`. */
 const readCache = new WeakMap<object, Map<SchemaNode, unknown>>();
 const defaultsCache = new WeakMap<object, Map<SchemaNode, unknown>>();
 
@@ -165,6 +165,6 @@ function mapProperties(
 ): object {
   const values: Record<string, unknown> = {};
   for (const key in of) values[key] = value(of[key] as SchemaNode, key);
-  // V8 keeps an object that has grown key by key as a hash table, and reads a copy of it much faster.
+  // Return a copy for speed: V8 stores an object that grew key by key as a hash table, and reads a copy much faster.
   return { ...values };
 }

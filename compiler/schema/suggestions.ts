@@ -52,7 +52,7 @@ function withSigns(numbers: readonly string[], { 'x-kind': kind }: SchemaNode): 
   return kind === 'cpuset' && isClear ? JSON.stringify(numbers.join(',')) : undefined;
 }
 
-/** Returns the mapping for entries `NAME=value`, as Compose lists them. */
+/** Converts entries of the form `NAME=value`, as Compose lists them, to an inline YAML mapping for a hint. */
 function mappingOf(texts: readonly string[]): string | undefined {
   const entries = texts.flatMap(text => {
     const [, name, value = ''] = /^([\w.]+) *= *(.*)$/.exec(text) ?? [];
@@ -61,14 +61,14 @@ function mappingOf(texts: readonly string[]): string | undefined {
   return entries.length === texts.length ? `{ ${entries.join(', ')} }` : undefined;
 }
 
-/** Returns the text for a list, where a key takes several values in one text. */
+/** Joins the items of a list into one quoted string, for a key that wants several values in a single string. */
 function joined(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
   if (kind !== 'options' && kind !== 'cpuset' && kind !== 'servers') return undefined;
   const text = texts.join(kind === 'options' ? ' ' : ',');
   return secretProperties(text).length === 0 ? JSON.stringify(text) : undefined;
 }
 
-/** Finds the role of a machine's FE in words that people use for it, such as `role: be` in an inventory of Ansible. */
+/** Guesses the value of a host's `fe` key from a word for its role: `follower` for `leader`, and `none` for `be`. */
 export function guessFeRole(text: string): string | undefined {
   if (/^(be|backend|cn|compute)$/i.test(text)) return 'none';
   return /^(yes|1|fe|frontend|leader|master|voter)$/i.test(text) ? 'follower' : undefined;

@@ -35,9 +35,9 @@ export function validateAgainstSchema(root: YamlNode): SourceFinding[] {
 /** The place of an error, in the terms of cluster.yaml. */
 interface ErrorPlace {
   readonly node: YamlNode;
-  /** The words for a sentence: `` `ports` ``, `` an entry of `hosts` ``, `the file`. */
+  /** The place as messages name it: `` `ports` ``, `` an entry of `hosts` `` or `the file`. */
   readonly name: string;
-  /** As in `SchemaKey.path`, '' for the file itself. */
+  /** The key's path, such as `hosts[].address`; '' for the top level of the file. */
   readonly path: string;
   readonly schema: SchemaNode;
 }
@@ -152,7 +152,10 @@ const HINTS: ReadonlyMap<string, string> = new Map([
 const isPortOfAllFes = (owner: string, key: string): boolean =>
   owner.endsWith('].ports') && schemaKeyAt(`defaults.ports.${key}`) !== undefined;
 
-/** Tells whether an unknown key has a message of its own, which says more than a guess at its right place. */
+/**
+ * Whether the validator has a specific hint for this unknown key. Such a hint is better than a guess at where the key
+ * belongs.
+ */
 export const hasSpecificUnknownKeyHint = (owner: string, key: string): boolean =>
   HINTS.has(key) || isPortOfAllFes(owner, key);
 
@@ -213,7 +216,7 @@ function wrongType(place: ErrorPlace): SourceFinding {
       `${capitalize(name)} has no value.`,
       place.schema.examples === undefined ? 'Write one, or delete the line.' : example(place),
     );
-  // `be` takes text, but only the word `none`, so the schema's own message says more than a list of types.
+  // For a key like `be`, which takes a mapping or the word `none`, prefer the schema's own message to a list of types.
   const wide = types.includes('object') && types.length > 1;
   const message = (wide ? patternErrorMessage : undefined) ?? `${capitalize(name)} is ${wanted}, not ${kindOf(node)}.`;
   return finding('E_TYPE', place, message, hintForType(types, place));
@@ -264,5 +267,5 @@ function shown(node: YamlNode): string {
   return value.length > 60 ? `${value.slice(0, 57)}…` : value;
 }
 
-/** `CPUs` and `NUMA` keep their capitals. */
+/** Lowercases the first letter of a text, unless the text begins with an acronym such as `CPUs` or `NUMA`. */
 const uncapital = (text: string): string => text.replace(/^[A-Z](?![A-Z])/, letter => letter.toLowerCase());

@@ -1,7 +1,7 @@
 /** Names for characters that people cannot see, or mistake for others. */
 
 export interface CharacterName {
-  /** With its code point: `a no-break space (U+00A0)`. */
+  /** The character's name with its code point, such as `a no-break space (U+00A0)`. */
   readonly name: string;
   /** The ASCII character that the user probably meant; '' if there is none. */
   readonly meant: string;
@@ -72,9 +72,9 @@ export function describeCharacter(character: string): CharacterName {
     const meant = all.charAt(characters.indexOf(character));
     if (characters.includes(character)) return named(`${what} that looks like \`${meant}\``, meant);
   }
-  // NFKC gives the plain character for full-width forms, which Chinese, Japanese and Korean input methods type, and for
-  // bold letters and the like.
-  // But `²` is no 2, and `…` stands for a text that is missing.
+  // Use Unicode normalization (NFKC) to find the plain character for bold letters and for the full-width forms that
+  // East Asian input methods type. Skip characters such as `²`, which does not mean 2, and `…`, which marks omitted
+  // text.
   const plain = /[\p{No}…‥]/u.test(character) ? character : character.normalize('NFKC');
   const wide = /[\uff01-\uff5e]/.test(character);
   if (/^[\x21-\x7e]+$/.test(plain))

@@ -4,11 +4,12 @@ import { type CharacterName, describeCharacter } from './character-name.ts';
 import type { Span } from './span.ts';
 import { yamlTokens } from './tokens.ts';
 
-// Bidirectional overrides, even in a comment, show a reviewer another text than the compiler reads. Other control
-// characters would end up in env and conf files. YAML allows tabs, line feeds, and `\r` before a line feed.
+// Matches the characters that are forbidden everywhere, even in comments. Bidirectional overrides show a reviewer
+// another text than the compiler reads, and control characters would end up in env and conf files. Tabs, line feeds and
+// `\r` before a line feed are allowed, as in YAML.
 const forbidden = /(?![\t\n\r])\p{Cc}|\r(?!\n)|[\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
 
-/** No key and no value of cluster.yaml needs these characters. */
+/** Matches non-ASCII and control characters, which no key or value of cluster.yaml needs. */
 const foreign = /[^\t-\r -~]/gu;
 
 /** Keys whose entries embed files for other programs. */
@@ -51,8 +52,8 @@ export function findNonAsciiCharacters(text: string): NonAsciiCharacter[] {
 }
 
 /**
- * Drops the characters below the first syntax error, where embedded files cannot be recognised. The parser reports that
- * error first.
+ * Drops the characters that were found after the line of the first YAML syntax error, because embedded files, which may
+ * hold them, cannot be recognised there. The user sees the syntax error first.
  */
 function untilError(text: string, found: readonly NonAsciiCharacter[]): readonly NonAsciiCharacter[] {
   const [error] = found.length === 0 ? [] : parseDocument(text, { uniqueKeys: false, prettyErrors: false }).errors;
@@ -115,7 +116,10 @@ function outsideOfComments(text: string): NonAsciiCharacter[] {
   return found;
 }
 
-/** Input methods type no blank after a full-width colon, but YAML needs one. */
+/**
+ * Describes the character to type, for a hint. For a colon it also asks for a blank, which YAML needs and which input
+ * methods do not add after a full-width colon.
+ */
 const typed = (meant: string): string =>
   meant === ' ' ? 'an ordinary blank' : `\`${meant}\`${meant === ':' ? ' and a blank' : ''}`;
 

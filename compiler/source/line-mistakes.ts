@@ -40,12 +40,12 @@ const mistakeFinding = (line: Line, [message, hint]: NonNullable<LineMistake>): 
   hint,
 });
 
-/** Longer texts would take too long to parse for each error. */
+/** The longest file that is parsed again to test a guess about a misindented line. Longer ones would take too long. */
 const MAX_REPARSED_LENGTH = 100_000;
 
 /**
- * Checks whether the sibling above is the misindented line. Then the lines after it are right, and the hint must not
- * tell the user to move them all.
+ * Checks whether the misindented line is really the earlier sibling, not the line at which the parser failed. In that
+ * case the lines after the sibling are right, and the hint must not tell the user to move them all.
  */
 function wrongSibling(line: Line, beside: { sibling: Line; column: number }, text: string): LineMistake {
   const { sibling, column: nearest } = beside;
@@ -175,7 +175,7 @@ function wrongDash(line: Line, above: readonly Line[], beside: { sibling: Line; 
       `Write \`- ${withSecretHidden(line.content)}\` in column ${entry + 1}.`,
     ];
   }
-  // A list may begin in the column of its key, and the next key may follow it there.
+  // YAML lets a list's dashes stand in the same column as its key, so that column may hold both dashes and keys.
   const key = above.findLast(({ columns }) => columns.at(-1) === beside.column);
   const besideEntry = beside.column !== beside.sibling.columns.at(-1);
   if (dashed === besideEntry || (key !== undefined && opensBlock(key))) return undefined;
@@ -190,7 +190,10 @@ const isKey = /^("[^"]*"|'[^']*'|[^\s:]+):(\s|$)/;
 /** True if a mapping or a list begins below this line. */
 const opensBlock = ({ content }: Line): boolean => content.endsWith(':');
 
-/** Hides a secret, because messages end up in logs. The colon after its name may be missing. */
+/**
+ * Replaces a secret value in a line with `…`, because messages end up in logs. It also works if the colon after the key
+ * is missing.
+ */
 function withSecretHidden(content: string): string {
   for (const { 0: key, 1: name = '', index } of content.matchAll(/([\w.-]*\w)["':=\s]+/g)) {
     const value = content.slice(index + key.length);

@@ -9,7 +9,7 @@ export interface ScalarNode {
   readonly kind: 'scalar';
   readonly at: Span;
   readonly value: string | number | boolean | null;
-  /** The text in the file, because a number can lose digits: `1.10`, 9223372036854775807. */
+  /** The scalar as written in the file. It is kept because parsing a number can lose digits, as in `1.10`. */
   readonly source: string;
 }
 

@@ -25,7 +25,7 @@ export interface NormalizedSource {
  * variables.
  */
 export function normalizeSource(written: string): NormalizedSource {
-  // Byte order marks end up in the middle when files are joined, and editors do not show them.
+  // Remove all byte order marks. Concatenating files leaves them in the middle, where editors do not show them.
   const marks = [...written.matchAll(/\ufeff/g)].map(({ index }) => ({ from: index, to: index + 1, text: '' }));
   let meant = applyCharacterEdits(written, marks);
   // Three passes, because comments and embedded files can be recognised only after the text before them is repaired.
@@ -38,8 +38,7 @@ export function normalizeSource(written: string): NormalizedSource {
     if (found.length > 0) meant = applyCharacterEdits(written, [...meant.characters, ...found]);
   }
   const pasted = pastedConfEdits(meant.text).map(one => relocateEdit(one, meant.placed));
-  // Where the edits for a pasted conf file overlap a character replacement, such as a no-break space beside `=`, they
-  // win.
+  // The edits for a pasted conf file replace any character edit that they overlap, such as a no-break space beside `=`.
   if (pasted.length > 0) meant = applyCharacterEdits(written, overlayEdits(meant.characters, pasted));
   const quotes = quoteFlowValues(meant.text).map(one => relocateEdit(one, meant.placed));
   if (quotes.length > 0) meant = applyCharacterEdits(written, overlayEdits(meant.characters, quotes));
@@ -93,7 +92,10 @@ const readBlank: CharacterReader = ({ character, at }, text) => {
   return character === '\u3000' && lineBefore(text, at).trim() === '' ? '  ' : ' ';
 };
 
-/** No key or indentation is longer. The limit matters because one line may list all machines. */
+/**
+ * The most characters that `lineBefore` returns. No key or indentation is longer, and without a limit it would be slow
+ * on a single line that lists all machines.
+ */
 const MAX_LINE_PREFIX = 130;
 
 /** Returns the text from the start of the line to the span. A long text is cut at the front and begins with `…`. */
@@ -163,7 +165,7 @@ function pastedConfEdits(text: string): TextEdit[] {
 }
 
 function confLineEdits(line: string, start: number): TextEdit[] {
-  // No conf line is longer, and the pattern takes long for a megabyte of blanks.
+  // Skip lines over 4096 characters: no conf line is that long, and the pattern is slow on a megabyte of blanks.
   const [, key, sign = '', value = ''] = line.length > 4096 ? [] : (CONF_ASSIGNMENT.exec(line) ?? []);
   if (key === undefined) return [];
   const from = start + key.length + sign.length;
@@ -175,7 +177,8 @@ function confLineEdits(line: string, start: number): TextEdit[] {
     ...(/^".*",$/.test(value) ? [{ from: from + value.length - 1, to: from + value.length, text: '' }] : []),
   ];
   if (value === '' || /^["'#]/.test(value) || needsNoQuotes(value)) return signs;
-  // Only insert quotes: the compiler prints the text that it replaces, and the value may be a secret.
+  // Insert quotes around the value instead of replacing it, because the compiler prints replaced text and the value may
+  // be a secret.
   const quotes = [0, ...[...value.matchAll(/'/g)].map(({ index }) => index), value.length];
   return [...signs, ...quotes.map(at => ({ from: from + at, to: from + at, text: "'" }))];
 }

@@ -7,8 +7,8 @@ import { FILE_START, type Span } from './span.ts';
 import { yamlTokens } from './tokens.ts';
 import * as refusal from './yaml-errors.ts';
 
-// An alias counts as many nodes as its value has. The limit allows 10,000 hosts that share a long entry, and stops the
-// billions of nodes that a few nested anchors can make.
+// The most YAML nodes that a file may expand to, where an alias counts as all nodes of its value. The limit allows
+// 10,000 hosts that share a long entry, but stops a few nested anchors from making billions of nodes.
 const MAX_NODES = 1_000_000;
 
 const MAX_SYNTAX_ERRORS = 20;
@@ -19,7 +19,7 @@ const MAX_SYNTAX_ERRORS = 20;
  * @returns the root, or null and the findings that say why
  */
 export function parseClusterYaml(text: string): { root: YamlNode | null; findings: SourceFinding[] } {
-  // After one of these mistakes, the parser would only report its consequences.
+  // Run these checks before parsing, because the parser would report only confusing consequences of such a mistake.
   for (const check of [checkPasteArtifacts, checkFileCharacters, checkNestingDepth]) {
     const findings = check(text);
     if (findings.length > 0) return { root: null, findings };
@@ -72,7 +72,10 @@ class Conversion {
     this.text = text;
   }
 
-  /** @param owner the place to report if the file has no value there */
+  /**
+   * Converts a node of the YAML library, and everything below it, to a `YamlNode`.
+   * @param owner the position to report if the value is missing
+   */
   node(source: ParsedNode | null, owner: Span): YamlNode {
     if (source === null) return { kind: 'scalar', at: owner, value: null, source: '' };
     const at = spanOf(source, owner);
@@ -131,7 +134,8 @@ class Conversion {
 
   private alias(name: string, at: Span): YamlNode {
     const anchor = this.anchors.get(name);
-    // An anchor is known only after its value is complete, so a value that contains itself ends here too.
+    // Report an alias without a known anchor. This also catches an alias inside its own anchor's value, because an
+    // anchor is registered only after its value has been converted.
     if (anchor === undefined) this.findings.push(refusal.unknownAliasError(name, at));
     this.nodes += anchor?.size ?? 1;
     if (anchor !== undefined && this.nodes <= MAX_NODES) return anchor.node;
@@ -179,7 +183,8 @@ const PASTE_ARTIFACTS: readonly PasteArtifact[] = [
     hint: 'Delete it',
   },
   {
-    // `root@db-1:~# cat cluster.yaml`, `[root@db-1 ~]$`, `$ cat cluster.yaml`, `PS C:\\ops> type cluster.yaml`
+    // Matches shell prompts, such as `root@db-1:~# cat cluster.yaml`, `[root@db-1 ~]$`, `$ cat cluster.yaml` and `PS
+    // C:\\ops> type cluster.yaml`.
     line: /^(\[?[\w.-]+@[\w.-]+[^#$%>]*[#$%>]( .*)?|[$%] .*|(PS )?[A-Z]:\\[^>]*>.*)$/,
     message: 'This line is the prompt of a terminal, not a part of the file.',
     hint: 'Delete it',

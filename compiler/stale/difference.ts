@@ -6,7 +6,9 @@ import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { sha256 } from '../emit/sha256.ts';
 import { MONITORING_PATHS } from '../monitoring/standalone-files.ts';
 
-/** An entry in generated/. `text` is null unless it is a regular file to whose path the compiler writes. */
+/**
+ * A file found on disk in generated/. `text` is null unless it is a regular file at a path that the compiler writes.
+ */
 export interface FoundFile {
   readonly text: string | null;
   readonly mode: '0644' | '0755';
@@ -63,7 +65,7 @@ function kindOfFile(
 ): FileDifference['kind'] | null {
   if (found.text === file.text) return found.mode === file.mode ? null : 'mode';
   if (written === undefined) return 'in the way';
-  // cluster.json records the digests of hosts' files only. An edit of another file looks like a change of cluster.yaml.
+  // cluster.json has hashes only for files under hosts/. So a manual edit of any other file is reported as `outdated`.
   const asWritten = written === null || (found.text !== null && sha256(found.text) === written);
   return asWritten ? 'outdated' : 'edited';
 }

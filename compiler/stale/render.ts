@@ -57,7 +57,7 @@ function advice(differences: readonly FileDifference[], { out, cluster }: { out:
   ].join('\n');
 }
 
-/** Lines that we show of a longer list, before we count the rest. */
+/** The most changed files that the output lists. It only counts the rest. */
 const MAX_LISTED_LINES = 20;
 
 /**

@@ -1,8 +1,10 @@
-/** The one program. GitHub starts it without arguments and gives the inputs of the step in the environment. */
+/**
+ * The entry point of both the CLI and the GitHub Action. GitHub starts it without arguments, with INPUT_* variables.
+ */
 import { runAsAction } from './action/action.ts';
 import { runCommandLine } from './cli/command-line.ts';
 
-// Standard output holds the answer alone, so what packages print goes elsewhere.
+// Send console output of libraries to standard error, so that standard output has only the command's result.
 console.log = console.info = console.debug = console.error;
 
 const isStep = process.argv.length === 2 && Object.keys(process.env).some(name => name.startsWith('INPUT_'));

@@ -36,7 +36,7 @@ import { runReviewMode } from './review.ts';
 import { declaresBackup, touchedClusters } from './touched-clusters.ts';
 import { updatePullRequest } from './update-pull-request.ts';
 
-/** Runs as a step of a workflow: reads its inputs, and sets its outputs, annotations and summary. */
+/** Runs this program as a step of a GitHub workflow: reads the step's inputs, and sets its outputs and job summary. */
 export async function runAsAction(): Promise<void> {
   try {
     await runMode(stepInput('mode'));
@@ -72,7 +72,8 @@ async function runOnMachines(mode: Verb): Promise<void> {
   // stopped.
   process.once('SIGINT', () => cancel.abort()).once('SIGTERM', () => cancel.abort());
   const onProgress = trackProgress(plainProgress({ write: printToJobLog }));
-  // Set this output early, so that a run that is killed without warning still leaves an artifact.
+  // Write the report files and the output `report` before the first change, so that a run that is killed without
+  // warning still leaves an artifact.
   const begins = async (report: RunReport) => setOutputs({ report: await writeReportFiles(report) });
   const report = await runVerb(verbInputFromStep(mode), {
     env: process.env,
@@ -82,7 +83,7 @@ async function runOnMachines(mode: Verb): Promise<void> {
   });
   printToJobLog(runLog(report, 'never'));
   await publish(report);
-  // Abandoned work must not keep the process alive until the runner kills it.
+  // After a cancellation, exit at once: unfinished operations would keep the process alive until the runner kills it.
   if (cancel.signal.aborted) process.exit();
 }
 
@@ -106,8 +107,8 @@ async function publish(report: RunReport): Promise<void> {
 }
 
 /**
- * Publishes the drift issue. If that fails although there are differences, fails the job, because a green run would
- * hide them.
+ * Updates the GitHub issue that lists how the cluster differs from cluster.yaml. If there are differences and the issue
+ * cannot be written, fails the job, because a green job would hide them.
  */
 async function keepDriftIssue(report: RunReport): Promise<void> {
   const token = secretInput('github-token');
@@ -120,7 +121,7 @@ async function keepDriftIssue(report: RunReport): Promise<void> {
   }
 }
 
-/** Names the clusters that a workflow has to visit, for the matrix of its next job. */
+/** Sets the step outputs that list the changed clusters. The workflow uses them as the matrix of its next job. */
 async function outputTouchedClusters(): Promise<void> {
   const all = await touchedClusters(repositoryClusters('.'), secretInput('github-token'), process.env);
   const names = (some: typeof all) => JSON.stringify(some.map(({ folder }) => folder ?? ''));
@@ -137,7 +138,8 @@ async function runUpdate(): Promise<void> {
     printToJobLog(`${done}\n`);
     await appendJobSummary(`${done}\n`);
   } catch (error) {
-    // Only a damaged or forged release fails the job. Any other problem would fail it again every week.
+    // Only a damaged or forged release fails the job. Other problems are warnings, because this job runs every week and
+    // would fail each time.
     if (!(error instanceof DeployError)) throw error;
     if (error.problem.code === 'E_RELEASE' && !(error instanceof NoReleaseError)) throw error;
     warnInJob(error);
@@ -150,7 +152,11 @@ async function printDestroyCommands(): Promise<void> {
   printToJobLog(destroyCommands(cluster, hostsInput()));
 }
 
-/** Opens, updates or closes the drift issue. @returns one sentence about it @throws DeployError E_GITHUB… */
+/**
+ * Opens, updates or closes the GitHub issue that lists how the cluster differs from cluster.yaml.
+ * @returns a sentence for the log that says what was done
+ * @throws DeployError E_GITHUB…
+ */
 export async function publishDriftIssue(report: RunReport, token: string, env: ProcessEnvironment): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'];
   if (repository === undefined) return 'No issue was updated, because this is not a workflow run.';

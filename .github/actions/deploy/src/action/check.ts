@@ -4,7 +4,9 @@ import { allClustersUnlessOneIsNamed, type ClusterFiles, clusterFilesToProcess }
 import { annotateJob, appendJobSummary, failJob, setOutputs } from './job.ts';
 import { ReportFolder } from './report-folder.ts';
 
-/** Checks whether each generated/ is what its cluster file compiles to. Needs no secret and no machine. */
+/**
+ * Checks that the generated/ folder of each cluster is up to date with its cluster.yaml. Needs no secret or machine.
+ */
 export async function runCheckMode(): Promise<void> {
   const folder = await ReportFolder.open('check');
   const checked: GeneratedCheck[] = [];

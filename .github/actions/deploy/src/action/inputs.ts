@@ -22,12 +22,13 @@ const namedFiles = (): ClusterFiles => ({
 /** Returns the one cluster that the step is about. */
 export function clusterFromStepInputs(): ClusterFiles {
   const [files, name] = [namedFiles(), stepInput('cluster-name')];
-  // If the root folder has no cluster but other folders do, look up by name: that error lists the existing clusters.
+  // If the repository has clusters only in subfolders, call `clusterNamed` even without a name, because its error lists
+  // the clusters to choose from.
   const isNone = isDeepStrictEqual(files, atTop()) && !existsSync(files.file) && findClusters('.').length > 0;
   return name !== '' || isNone ? clusterNamed(name, repositoryClusters('.')) : files;
 }
 
-/** Returns every cluster of the repository; [] if the workflow names one, or there is none. */
+/** Returns every cluster of the repository. Returns [] if the step's inputs select one cluster, or if there is none. */
 export const allClustersUnlessOneIsNamed = (): readonly ClusterLocation[] =>
   isDeepStrictEqual(namedFiles(), atTop()) && stepInput('cluster-name') === '' ? repositoryClusters('.') : [];
 

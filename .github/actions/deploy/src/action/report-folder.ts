@@ -18,7 +18,7 @@ export class ReportFolder {
     return new ReportFolder(path);
   }
 
-  /** @param name path below the folder @returns the full path */
+  /** Writes a file into the report folder, and returns its full path. `name` is relative to that folder. */
   async write(name: string, text: string): Promise<string> {
     const file = join(this.path, name);
     await mkdir(dirname(file), { recursive: true });
@@ -33,7 +33,7 @@ export async function writeReportFiles(report: RunReport): Promise<string> {
   const { logs, record, ...rest } = report;
   await folder.write('report.json', reportJson({ ...rest, logs: [] }));
   if (record !== undefined) await folder.write('record.json', reportJson(record));
-  // Only the runner limits the size of a summary; an artifact has room for all of it.
+  // Write the summary uncut: GitHub's size limit applies to the job summary, not to an artifact.
   await folder.write('summary.md', jobSummary(report, Number.POSITIVE_INFINITY));
   for (const { name, text } of logs) await folder.write(join('logs', safeName(name)), text);
   return folder.path;

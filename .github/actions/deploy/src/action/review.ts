@@ -63,8 +63,9 @@ export async function runReviewMode(): Promise<void> {
 const digestOf = (all: readonly string[]): string => (all.length === 1 ? (all[0] ?? '') : sha256(all.join(' ')));
 
 /**
- * @param count how many clusters there are; among several, one that does not change gets no comment
- * @returns nothing if no plan could be made, which the summary and the comment then say
+ * Plans the pull request's changes to one cluster, and publishes the plan in the job summary and as a comment.
+ * @param count the number of clusters in the repository; if there are several, an unchanged one gets no new comment
+ * @returns [] if planning failed; the summary and the comment then show the error
  */
 async function reviewCluster(
   { file, generated }: ClusterFiles,
@@ -119,16 +120,16 @@ export interface ReviewInput {
   readonly generated: string;
   /** The file of trusted host keys, relative to the clone. */
   readonly knownHosts: string;
-  /** 40 hex digits, or '' for the base of the pull request. */
+  /** The full hash of the commit to compare with; '' means the base commit of the pull request. */
   readonly base: string;
   /** How many clusters share the job summary; 1 if not given. */
   readonly clusters?: number;
 }
 
-/** The text for a pull request. */
+/** A comment to post on a pull request. */
 interface ReviewComment {
   readonly marker: string;
-  /** Short enough for a comment on GitHub. */
+  /** The markdown of the comment, cut to GitHub's length limit. */
   readonly comment: string;
   /** Number of the pull request, or null. */
   readonly pull: number | null;
@@ -148,7 +149,7 @@ interface ClusterReview extends ReviewComment {
 }
 
 /**
- * Plans from generated/ of the base commit to generated/ of this checkout.
+ * Plans the deploy that a pull request would cause, by comparing generated/ in this checkout with the base commit.
  * @throws DeployError E_BASE, E_GENERATED_BROKEN
  */
 export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironment): Promise<ClusterReview> {
@@ -179,7 +180,8 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
 }
 
 /**
- * Returns a text for each cluster that a pull request takes out of the repository, because no plan covers it.
+ * Returns a warning comment for each cluster that the pull request deletes from the repository. Such a cluster gets no
+ * plan, so nothing else would mention it.
  * @param all the clusters in this checkout
  */
 export async function commentsOnRemovedClusters(
@@ -192,7 +194,8 @@ export async function commentsOnRemovedClusters(
   const before = await clustersOfCommit(process.cwd(), await baseOf({ base }, event));
   return (
     before
-      // A cluster file that still exists may declare a new name, or none while it has errors.
+      // A cluster counts as removed only if both its name and its file are gone. A file that still exists may declare a
+      // new name, or no name while it has errors.
       .filter(({ name, file }) => all.every(one => one.declares !== name && one.file !== file))
       .map(({ name, file }) => ({
         marker: planCommentMarker(name),
@@ -205,7 +208,7 @@ export async function commentsOnRemovedClusters(
 }
 
 /**
- * Returns the text that replaces the plan if none could be made; null if neither commit names a cluster.
+ * Returns the pull request comment that says that planning failed; null if the cluster's name cannot be found.
  * @param problem the error that `reviewPullRequest` threw
  */
 export async function commentOnFailedReview(
@@ -264,9 +267,9 @@ const RESULT_SENTENCES: Record<CommentUpsertResult | 'left out', string> = {
 };
 
 /**
- * Writes the comment on the pull request, or updates it.
- * @returns one sentence about the result
- * @throws DeployError E_OLD_PLAN if an earlier plan may stay there, E_GITHUB… if there is none
+ * Writes the plan comment on the pull request, or updates the existing one.
+ * @returns a sentence for the log that says what was done
+ * @throws DeployError E_OLD_PLAN if a failure may have left an outdated plan on the pull request; otherwise E_GITHUB…
  */
 export async function publishReviewComment(
   { comment: body, marker, pull, commit, isNews }: ReviewComment,
@@ -297,14 +300,14 @@ const headOf = (github: GitHub, pull: number): Promise<string | null> =>
 interface Event {
   /** Number of the pull request, or null. */
   readonly pull: number | null;
-  /** Commits, '' when the event names none. */
+  /** The hashes of the head and base commits; '' if the GitHub event does not name them. */
   readonly head: string;
   readonly base: string;
 }
 
 /**
- * Returns the base commit to compare with. Prefers the commit of main that GitHub's trial merge used, because the event
- * only has main as it was when the pull request last changed.
+ * Returns the commit to compare a pull request with. Prefers the commit of main on which GitHub built its test merge,
+ * because the base in the event payload is only as new as the last change to the pull request.
  */
 const baseOf = async (input: Pick<ReviewInput, 'base'>, { head, base }: Event): Promise<string> =>
   input.base || (await trialMergeBase(process.cwd(), head)) || base;
@@ -322,7 +325,7 @@ function parsedEvent(saved: string | Uint8Array, file: string) {
   }
 }
 
-/** Reads the event of a pull request, or of a merge queue's trial, which has no number. */
+/** Reads the pull request's number and commits from GitHub's event payload. A merge queue event has no number. */
 async function eventOf(env: ProcessEnvironment): Promise<Event> {
   const file = env['GITHUB_EVENT_PATH'];
   const event = file === undefined ? {} : parsedEvent(await readFile(file).catch(() => '{}'), file);

@@ -33,7 +33,10 @@ export function pathTouchesCluster(path: string, { folder }: Pick<ClusterLocatio
   return path.startsWith('generated/') || (isClusterFile(path) && !path.startsWith('clusters/'));
 }
 
-/** Whether the compiled cluster declares backups. True if it is unreadable, so that its job runs and says why. */
+/**
+ * Whether the cluster has backups configured. An unreadable cluster.json counts as yes, so that the backup job runs and
+ * reports the error.
+ */
 export function declaresBackup({ generated }: Pick<ClusterLocation, 'generated'>): boolean {
   const file = join(generated, 'cluster.json');
   if (!existsSync(file)) return false;
@@ -44,7 +47,7 @@ export function declaresBackup({ generated }: Pick<ClusterLocation, 'generated'>
 async function lastSuccess(token: string | null, env: ProcessEnvironment): Promise<string | null> {
   const { GITHUB_REPOSITORY: repository, GITHUB_WORKFLOW_REF: workflow } = env;
   if (token === null || repository === undefined || workflow === undefined) return null;
-  // `acme/infra/.github/workflows/deploy.yml@refs/heads/main`
+  // GITHUB_WORKFLOW_REF looks like `acme/infra/.github/workflows/deploy.yml@refs/heads/main`.
   const file = basename(workflow.split('@')[0] ?? '');
   const path = `actions/workflows/${file}/runs?branch=main&status=success&per_page=1`;
   const answer = await nullOnDeployError(

@@ -32,7 +32,7 @@ export async function updatePullRequest(knownHosts: string, token: string, env: 
     const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
     const last = await lastPullRequest(github, repository.split('/')[0] ?? '', BRANCH);
     const title = updatePullRequestTitle(found.to);
-    // A person has rejected this release.
+    // Somebody closed the pull request for this release, so do not propose the release again.
     if (last?.state === 'closed' && last.title === title)
       return `Pull request #${last.number} was closed, so ${found.to} is left out.`;
     const parent = (await git('rev-parse', 'HEAD')).trim();
@@ -70,7 +70,7 @@ async function open(github: GitHub, text: { title: string; body: string }, env: 
 async function changedFiles(): Promise<CommitFile[]> {
   await git('add', '--all');
   const raw = await git('diff', '--cached', '--raw', '--no-renames', '--abbrev=40', '-z', 'HEAD');
-  // `:100644 100755 SHA SHA M`, then the path, each ended by a NUL.
+  // git prints two fields for each file, each ended by a NUL: `:100644 100755 SHA SHA M`, then the path.
   const words = raw.split('\0');
   const files: CommitFile[] = [];
   for (let at = 0; at + 1 < words.length; at += 2) {

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 
-/** Limits that end the wait for a piece of work. */
+/** The time limit of `withDeadline`, with the error to throw when it ends, and the signals that end the wait early. */
 interface Bounds {
   readonly ms: number;
   readonly late: () => Error;
@@ -26,7 +26,8 @@ export function withDeadline<T>(work: Promise<T>, { ms, late, stops = [] }: Boun
         stop();
         continue;
       }
-      // One signal stops the whole run, and Node warns of a leak above ten listeners.
+      // Lift the limit on listeners: all operations of a run listen to the same signal, and Node warns of a leak above
+      // ten.
       setMaxListeners(0, signal);
       signal.addEventListener('abort', stop);
       undo.push(() => signal.removeEventListener('abort', stop));

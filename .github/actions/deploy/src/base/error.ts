@@ -1,6 +1,6 @@
-/** A problem as a person reads it. It has no stack trace if a person can fix it. */
+/** An error as it is reported to the user: what happened, where, and what to do. It carries no stack trace. */
 export interface Problem {
-  /** Never changes, for example `E_HOST_KEY_CHANGED`. */
+  /** A stable error code, for example `E_HOST_KEY_CHANGED`. */
   readonly code: `E_${string}`;
   /** Address of the machine where it happened, or null. */
   readonly host: string | null;

@@ -7,7 +7,7 @@ export interface ProgramResult {
   readonly stderr: string;
 }
 
-/** The exit code of env for a program that it does not find. */
+/** The exit code of `/usr/bin/env` when it cannot find the program that it is asked to run. */
 const NOT_FOUND = 127;
 
 /**
@@ -19,7 +19,7 @@ export async function runProgram(
   args: readonly string[],
   options: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>> } = {},
 ): Promise<ProgramResult> {
-  // @actions/exec would search PATH itself, and print a line for each folder that the user may not read.
+  // Let /usr/bin/env search PATH. If @actions/exec searched it, it would print a line for each unreadable folder.
   const [tool, words] = isAbsolute(program) ? [program, args] : ['/usr/bin/env', [program, ...args]];
   const quiet = { ...options, silent: true, ignoreReturnCode: true };
   const ended = await getExecOutput(`"${tool}"`, [...words], quiet);

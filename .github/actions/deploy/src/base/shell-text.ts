@@ -9,7 +9,8 @@ export function shellQuote(text: string): string {
 }
 
 /**
- * Removes comments, empty lines and indentation from a shell script. Some SSH servers accept no command above 35000
- * bytes, and a session sends two scripts in one. So no text in a script may need the blanks at the beginning of a line.
+ * Removes comments, empty lines and indentation from a shell script, because some SSH servers refuse a command above
+ * 35000 bytes, and one of our commands holds two scripts. Indentation is removed inside strings and here-documents too,
+ * so no script may rely on it.
  */
 export const minifyScript = (text: string): string => text.replace(/^[ \t]*(#.*)?\n/gm, '').replace(/^[ \t]+/gm, '');

@@ -1,43 +1,55 @@
-/** The traits of a verb. Code that several verbs share asks for a trait, and not for the name of a verb. */
+/**
+ * The properties of a verb, which is a command that acts on a cluster (`deploy`, `restart`, …). Shared code tests these
+ * properties instead of comparing verb names.
+ */
 interface Description {
-  /** Its line in `--help` and in the table of the manual. */
+  /** A one-line description, shown in `--help` and in the manual's table of commands. */
   readonly does: string;
-  /** The page of the manual about it, as a link within docs/. */
+  /** The manual page about this command, as a path below docs/. */
   readonly page?: string;
-  /** `observe` reports an observation, `plan` also says what a deploy would do, and `change` may change machines. */
+  /**
+   * What the command does: `observe` only reports the cluster's state, `plan` also says what a deploy would do, and
+   * `change` may change machines.
+   */
   readonly kind: 'observe' | 'plan' | 'change';
-  /** Asked in a terminal before anything changes. */
+  /** The confirmation question that a user in a terminal must answer before anything changes. */
   readonly question?: string;
-  /** A sentence that follows the verdict of a run that changed something. */
+  /** A sentence to print after the result, if the run has changed something. */
   readonly afterwards?: string;
-  /** The planner's task. */
+  /** Which kind of plan the planner makes for this command. */
   readonly intent: PlannerIntent;
-  /** The verb is a manual intervention, so the user must give a reason, which the audit record keeps. */
+  /**
+   * The command is a manual intervention, so the user must give a reason, which is stored in the run's audit record.
+   */
   readonly needsReason?: true;
-  /** The verb starts services, so its run needs their secrets. */
+  /** The command starts services, so it needs the secrets that those services use. */
   readonly startsServices?: true;
-  /** The verb applies everything that cluster.yaml declares. */
+  /** The command applies everything that cluster.yaml declares. */
   readonly appliesAll?: true;
-  /** The verb does one task, and does not check whether the rest of the cluster is as declared. */
+  /** The command does one task, and does not check whether the rest of the cluster matches cluster.yaml. */
   readonly isOneTask?: true;
-  /** The verb previews a deploy, so the steps and refusals in its report are those of that deploy. */
+  /** The command previews a deploy: its report shows the steps that a deploy would take, or why it would refuse. */
   readonly isPreview?: true;
-  /** The verb runs unattended to find drift. Anything wrong or unknown counts as a difference, not as a failure. */
+  /**
+   * The command runs unattended to find differences from cluster.yaml. Anything wrong or unknown is reported as a
+   * difference, and does not fail the run.
+   */
   readonly watchesDrift?: true;
-  /** The verb copies databases to or from the backup bucket. */
+  /** The command copies databases to or from the backup bucket. */
   readonly usesBucket?: true;
-  /** The verb sets the password of the StarRocks user, who may have none yet. */
+  /** The command sets the password of the StarRocks user, who may have none yet. */
   readonly setsPassword?: true;
-  /** The verb's report mentions newer patch releases of StarRocks, because its readers may be planning a change. */
+  /** The command's report mentions newer patch releases of StarRocks, because its readers may be planning a change. */
   readonly advises?: true;
-  /** The verb is for terminals only: the `repair` workflow does not offer it. */
+  /** The command is for terminals only: the GitHub workflow `repair` does not offer it. */
   readonly inTerminal?: true;
 }
 
 const byHand = { kind: 'change', needsReason: true } as const;
 
 /**
- * Everything that a run on machines can be asked for: each is a command, a mode of the Action, and a verb of `repair`.
+ * All commands that act on a cluster's machines, by name. The same names serve as CLI commands, as modes of the GitHub
+ * Action, and as arguments of `repair`.
  */
 const DESCRIPTIONS = {
   plan: {

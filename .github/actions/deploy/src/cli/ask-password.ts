@@ -11,20 +11,21 @@ import { isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
 import { askHidden, canAsk } from './ask.ts';
 import { type ClusterAccessOptions, feRoutesOverSsh, openUserPool } from './cluster-access.ts';
 
-/** The cluster's answer to a password. `new`: its user has none yet. `unknown`: no FE answers. */
+/** The result of a test login. `new`: the StarRocks user has no password yet. `unknown`: no FE answers. */
 type Verdict = 'right' | 'wrong' | 'new' | 'unknown';
 export type PasswordCheck = (password: string | null) => Promise<Verdict>;
 
 const TRIES = 3;
 
-/** Passwords by compiled folder, so that a person types each only once. */
+/** The passwords typed so far, keyed by each cluster's generated/ folder, so that the user is asked only once. */
 const typed = new Map<string, string>();
 
 type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity'>;
 
 /**
- * Asks for the StarRocks password that the environment lacks, and tries each answer against the cluster.
- * @returns null if the environment has it, the cluster needs none, or nobody answers: the run then says what to set
+ * Prompts for the StarRocks password if its environment variable is empty, and tests each answer with a login.
+ * @returns null if the variable is set, the cluster has no password, or nobody answers. In the last case, the run fails
+ * later and names the variable to set.
  */
 export async function askStarRocksPassword(
   mode: Verb,
@@ -44,7 +45,7 @@ export async function askStarRocksPassword(
     const password = await askHidden(`${question}: `, variable);
     if (!password) return null;
     const verdict = await verdictOn(password);
-    // A deploy gives the user this password, so a typo would lock everybody out.
+    // If the cluster has no password yet, a deploy sets the typed one. A typo would lock everybody out, so ask twice.
     const sets = VERBS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
     if (verdict === 'wrong') process.stderr.write('StarRocks does not take this password.\n');
     else if (sets && (await askHidden('The cluster does not know it yet. Type it again: ', variable)) !== password)

@@ -7,14 +7,16 @@ const LIMIT_MINUTES = 5;
 /** CI systems set `CI` for their jobs. */
 const isCiJob = (): boolean => !/^(0|false|no)?$/i.test(process.env['CI'] ?? '');
 
-/** Is there somebody who sees a question and can answer it? Scripts are not asked. */
+/** Whether a person can answer prompts: the program runs in a terminal, and not in a CI job. */
 export const canAsk = (): boolean =>
   !isCiJob() && process.stdin.isTTY === true && (process.stderr.isTTY === true || process.stdout.isTTY === true);
 
 type Hide = () => () => void;
 let hide: Hide = () => () => undefined;
 
-/** Registers how to hide a live view during questions: `of` hides it, and returns a function that shows it again. */
+/**
+ * Registers the function that hides the progress display during a prompt. It returns a function that shows it again.
+ */
 export function hideDuringQuestions(of: Hide): void {
   hide = of;
 }
@@ -26,7 +28,8 @@ export function hideDuringQuestions(of: Hide): void {
  */
 export async function askLine(question: string, option = '--yes'): Promise<string | null> {
   const output = process.stderr.isTTY ? process.stderr : process.stdout;
-  // Leave line editing to the terminal, so that Ctrl-C ends the program and an earlier end of input is noticed.
+  // Use `terminal: false`, so that the terminal edits the line and not readline. Ctrl-C then ends the program, and a
+  // Ctrl-D that was typed before the question is still noticed.
   const line = await readAnswer(question, { option, output, echo: output, terminal: false });
   return line?.trim() ?? null;
 }
@@ -38,8 +41,8 @@ export function askHidden(question: string, option: string): Promise<string | nu
 }
 
 /**
- * Asks until the answer is clear. No answer is a no.
- * @param enter what Enter means: `yes` only where that can harm nothing
+ * Asks a yes/no question, and repeats it until the answer is valid. Returns false if nobody answers.
+ * @param enter the answer that Enter alone gives; use `yes` only for harmless actions
  */
 export async function askYesNo(question: string, enter: 'yes' | 'no' = 'no'): Promise<boolean> {
   for (;;) {
@@ -50,7 +53,7 @@ export async function askYesNo(question: string, enter: 'yes' | 'no' = 'no'): Pr
   }
 }
 
-/** Asks before files are written, unless `--yes` has agreed. A script is not asked, and goes on. */
+/** Asks for confirmation before files are written. Returns true without asking with `--yes`, or without a terminal. */
 export const confirmWriting = async (
   { yes }: { readonly yes?: boolean },
   question: string,
@@ -62,7 +65,7 @@ interface PromptSettings {
   readonly output: NodeJS.WritableStream;
   /** Where typed text appears. */
   readonly echo: NodeJS.WritableStream;
-  /** Whether this program edits the line, and not the terminal. */
+  /** True if readline handles the keystrokes itself; false if the terminal edits the line. */
   readonly terminal: boolean;
 }
 

@@ -1,4 +1,3 @@
-/** Decides which clusters of the repository a command is about, before the command reads its options. */
 import { relative, resolve } from 'node:path';
 import type { Command, Option } from 'commander';
 import { type ClusterLocation, clusterLocation, enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
@@ -12,7 +11,10 @@ import {
 } from '../remote/repository/repository-clusters.ts';
 import type { CommandDefinition } from './command.ts';
 
-/** Options for a single cluster only. For example, several JSON texts are not JSON, and `--follow` never ends. */
+/**
+ * The options that cannot be used with several clusters at once. For example, `--json` would print several documents,
+ * and `--follow` would never get to the second cluster.
+ */
 const SINGLE_CLUSTER_OPTIONS: ReadonlySet<string> = new Set(['json', 'hosts', 'service', 'follow']);
 
 /** Maps the default of a file option, such as `cluster.yaml`, to the path of that file for the chosen cluster. */
@@ -75,7 +77,7 @@ export async function runForClusters(
   return codes.includes(1) ? 1 : Math.max(...codes);
 }
 
-/** Returns the files of the chosen clusters; [] if the command's own options and defaults decide. */
+/** Returns the file paths of each cluster that the command is to run for; [] to leave its file options as they are. */
 function chosenClusters(command: Command, clusters: CommandDefinition['clusters']): Files[] {
   if (!namesCluster(command)) return [];
   const name: string | undefined = command.opts()['clusterName'];

@@ -24,9 +24,9 @@ export interface ClusterAccessOptions {
   readonly knownHosts: string;
   readonly identity?: string;
   readonly hosts?: string;
-  /** An FE of a cluster that no cluster.yaml describes. */
+  /** The address of an FE, to reach a cluster that has no cluster.yaml. */
   readonly address?: string;
-  /** StarRocks user, SSH user and SSH port there. */
+  /** The StarRocks user. Like `sshUser` and `sshPort`, it is for a cluster that is reached with `--address`. */
   readonly user?: string;
   readonly sshUser: string;
   readonly sshPort: number;
@@ -36,18 +36,19 @@ type KeyOptions = Pick<ClusterAccessOptions, 'address' | 'knownHosts' | 'identit
 
 export interface TargetMachine {
   readonly access: SshTarget;
-  /** null where no cluster.yaml describes the machine. */
+  /** The machine's entry in the compiled cluster.yaml; null for a machine that was found with `--address`. */
   readonly host: CompiledHost | null;
 }
 
 export const parseHostsOption = (options: { readonly hosts?: string }): string[] => splitList(options.hosts ?? '');
 
-/** Seconds for the login to a machine that no cluster.yaml describes. */
+/** The SSH login timeout in seconds, for callers that take none from cluster.yaml. */
 const LOGIN_S = 10;
 
 /**
- * Finds the chosen machines: those of cluster.yaml that are not in maintenance, or those that an FE names.
- * @throws DeployError E_UNKNOWN_HOST, those of generated/, or those of a login to StarRocks
+ * Returns the machines that a command is to run on. They come from cluster.yaml, or with `--address` from the member
+ * list of that FE. Machines in maintenance are included only if `--hosts` names them.
+ * @throws DeployError E_UNKNOWN_HOST, or the error from reading generated/ or from logging in to StarRocks
  */
 export async function findTargetMachines(options: ClusterAccessOptions): Promise<readonly TargetMachine[]> {
   const wanted = parseHostsOption(options);
@@ -134,12 +135,12 @@ export function parseFeAddress(given: string): { readonly host: string; readonly
 
 const TRIES = 3;
 
-/** Where the password comes from, as in the sample of cluster.yaml. */
+/** The default environment variable for the StarRocks password. The sample cluster.yaml uses the same name. */
 const VARIABLE = 'STARROCKS_PASSWORD';
 
 interface Where {
   readonly user: string;
-  /** An FE or a cluster, for the question. */
+  /** The FE address or cluster name that the password prompt shows. */
   readonly host: string;
 }
 

@@ -12,7 +12,7 @@ export async function runCommandLine(): Promise<void> {
   const program = new Command('starrocks-ha')
     .description('Compiles, deploys and looks after a StarRocks cluster that one cluster.yaml describes.')
     .version(VERSION)
-    // `import --version 4.1.8` is the release of StarRocks, not a question for that of this program.
+    // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')
     .addHelpCommand(

@@ -19,7 +19,7 @@ export type CommandGroup = keyof typeof GROUP_HEADINGS;
 export interface ManualRow {
   /** The words after `npm run NAME --`, such as `--from ADDRESS`. */
   readonly args?: string;
-  /** Markdown, with links relative to docs/. */
+  /** What the command does, in markdown with links relative to docs/. */
   readonly does: string;
 }
 
@@ -29,25 +29,26 @@ export interface ManualRow {
  */
 export interface CommandDefinition {
   readonly name: string;
-  /** Its line in `--help`. */
+  /** The command's one-line description in `--help`. */
   readonly summary: string;
-  /** `hidden`: only other programs call it, so `--help` leaves it out. */
+  /** The heading under which `--help` lists the command. `hidden` leaves out a command that only programs call. */
   readonly group: CommandGroup | 'hidden';
   /**
-   * Makes `npm run NAME` a script, here and in the repository of every cluster, with these rows in the manual. People
-   * start a command without a script as `npm run repair -- NAME`.
+   * If set, package.json gets the script `npm run NAME`, also in users' repositories, and the manual lists the command
+   * with these rows. Commands without it are started with `npm run repair -- NAME`.
    */
   readonly npmScript?: readonly [ManualRow, ...ManualRow[]];
   /**
-   * In a repository with several clusters, a person must choose one by default. `each`: the command changes no machine,
-   * so without a choice it runs once for each cluster. `new`: it writes a cluster file, which need not exist yet.
+   * What the command does if the repository has several clusters and none is chosen. By default, it fails and asks for
+   * a choice. `each`: it runs once for each cluster, which is only for commands that change no machine. `new`: it
+   * writes a cluster file, so the chosen cluster need not exist yet.
    */
   readonly clusters?: 'each' | 'new';
   /** Declares the arguments and options. */
   readonly options?: (command: Command) => Command;
   /**
-   * Gets what commander passes to an action: each argument, then the options, then the command itself.
-   * @returns the exit code: 0 as declared, 1 failed, 2 something differs
+   * Runs the command. The commander library passes each argument, then the options, then the `Command` object.
+   * @returns the exit code: 0 for success, 1 for failure, 2 if the command found differences
    */
   readonly run: (...parsed: never[]) => number | Promise<number>;
 }

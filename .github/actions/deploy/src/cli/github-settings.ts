@@ -10,11 +10,11 @@ import {
 } from '../remote/github/server.ts';
 import { GITHUB } from '../report/doctor-report.ts';
 
-/** The repository and its settings that the workflows of a cluster use at GitHub. */
+/** Describes which GitHub repository to check, and what the workflows of a cluster need there. */
 export interface GitHubSetup {
-  /** `owner/name`, or null if the clone has no origin there. */
+  /** `owner/name`, or null if the clone's `origin` remote names no such repository. */
   readonly repository: string | null;
-  /** The server of the clone's origin; without it, github.com. */
+  /** The host name of the clone's `origin` remote. If absent, the default GitHub server is used. */
   readonly host?: string | null;
   /** The environment with the cluster's secrets: `starrocks`, or `starrocks-NAME` for a cluster in `clusters/NAME`. */
   readonly environment: string;
@@ -60,7 +60,7 @@ interface Settings {
 interface Check {
   readonly check: string;
   readonly path: string;
-  /** Returns what the answer lacks, or null. The answer is null if GitHub has no such thing. */
+  /** Returns what is wrong with GitHub's response for `path`, or null if nothing is. `answer` is null after a 404. */
   readonly lacks: (answer: Answer | null) => string | null;
   readonly mend: string;
   /** The text to print if nothing is missing. */
@@ -81,7 +81,10 @@ interface Answer {
 const hasReviewers = (answer: Answer): boolean =>
   answer.protection_rules?.some(rule => (rule.reviewers?.length ?? 0) > 0) === true;
 
-/** See https://docs.github.com/en/actions/how-tos/deploy/configure-and-manage-deployments/control-deployments */
+/**
+ * Checks that no GitHub App protects the environment, because jobs that set `deployment: false` would then fail. See
+ * https://docs.github.com/en/actions/how-tos/deploy/configure-and-manage-deployments/control-deployments
+ */
 const customRules = (environment: string): Check => ({
   check: `rules of GitHub Apps for ${environment}`,
   path: `environments/${environment}/deployment_protection_rules`,
@@ -133,7 +136,8 @@ function checks(environment: string, password: boolean, settings: Settings | nul
     {
       check: `environment ${approval}`,
       path: `environments/${approval}`,
-      // Without reviewers, GitHub lets the job pass at once. Some plans have none for private repositories.
+      // Without required reviewers, GitHub starts the deploy job at once. Some paid plans of GitHub do not offer
+      // required reviewers for private repositories.
       lacks: answer =>
         answer === null
           ? 'is missing: GitHub makes one without reviewers at the first deploy, and then every merge deploys at once'

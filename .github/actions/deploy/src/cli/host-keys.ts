@@ -23,7 +23,10 @@ export interface SshAddress {
 
 interface ConfirmedHostKeys {
   readonly keys: readonly ScannedHostKey[];
-  /** `only shown`: nobody could be asked. `refused`: the person said no. */
+  /**
+   * Whether the user confirmed the fingerprints. `only shown`: there was no terminal to ask in. `refused`: they said
+   * no.
+   */
   readonly said: 'yes' | 'only shown' | 'refused';
   /** False if some machine did not show its key. */
   readonly isComplete: boolean;
@@ -40,7 +43,7 @@ export async function scanAndConfirmHostKeys<P extends SshAddress>(
 ): Promise<ConfirmedHostKeys> {
   const shown = await Promise.all(asked.map(place => scanHostKey(place, fetch)));
   const keys = shown.flatMap(one => ('key' in one ? [one] : []));
-  // Scripts ignore ~/.ssh/known_hosts: only the project's file counts there.
+  // Compare with the user's ~/.ssh/known_hosts only in an interactive run. Scripts trust only the project's file.
   const own = !yes && canAsk() ? await readProjectAndUserKnownHosts('') : [];
   const judged = keys.map(one => ({ ...one, known: matchHostKey(own, one) }));
   for (const { host, port, key, known } of judged)
@@ -91,7 +94,10 @@ export interface ScannedHostKey {
   readonly key: HostKey;
 }
 
-/** `other`: the key is revoked, or known_hosts has a different key of that type for the machine. */
+/**
+ * How a scanned host key compares with known_hosts. `other`: the key is revoked, or known_hosts has a different key of
+ * that type for the machine. `none`: it has no key of that type.
+ */
 type HostKeyMatch = 'same' | 'other' | 'none';
 
 function matchHostKey(known: KnownHosts, { host, port, key }: ScannedHostKey): HostKeyMatch {
@@ -119,7 +125,9 @@ export function withAddedHostKeys(read: string, seen: readonly ScannedHostKey[],
   });
 }
 
-/** Adds the keys to the file. It is replaced by a rename, so a kill or a full disk leaves the old one whole. */
+/**
+ * Adds host keys to a known_hosts file. Writes a copy and renames it, so that a crash or a full disk cannot damage it.
+ */
 export async function addHostKeys(file: string, seen: readonly ScannedHostKey[]): Promise<void> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return '';
@@ -139,7 +147,7 @@ export async function readProjectAndUserKnownHosts(file: string): Promise<KnownH
   return [...(await readKnownHosts(file)), ...own.split('\n').flatMap(parseLineOrSkip)];
 }
 
-/** Skips broken lines, as OpenSSH does, and lines of certificate authorities, which name no host key. */
+/** Parses one line of known_hosts. Returns [] for a broken line, as OpenSSH does, and for a certificate authority. */
 function parseLineOrSkip(line: string): KnownHosts {
   try {
     return parseKnownHosts(line);

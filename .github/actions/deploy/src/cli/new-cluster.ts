@@ -37,16 +37,16 @@ export interface NewClusterOptions {
 /** A person's answers about a cluster that does not exist yet. */
 export interface NewClusterAnswers {
   readonly cluster: NewCluster;
-  /** Keys that the person has compared. */
+  /** The host keys whose fingerprints the user has confirmed. */
   readonly hostKeys: readonly ScannedHostKey[];
 }
 
 const DEFAULT_DATA_FOLDER = '/opt/starrocks-ha';
 
 /**
- * Asks for what the options do not say, and proposes answers that the machines themselves give. A script is not asked,
- * and gets the defaults.
- * @param folder whose name the cluster gets if the options name none
+ * Prompts for the settings of a new cluster that the command-line options leave out. Logs in to the machines to suggest
+ * an SSH user and a data folder. Without a terminal, uses the defaults instead of prompting.
+ * @param folder the cluster is named after this folder, unless `--name` is given
  */
 export async function askForNewCluster(options: NewClusterOptions, folder: string): Promise<NewClusterAnswers> {
   const name =
@@ -74,7 +74,9 @@ export async function askForNewCluster(options: NewClusterOptions, folder: strin
   };
 }
 
-/** Keeps letters, digits and hyphens, because the name goes into container labels. */
+/**
+ * Derives a cluster name from a folder name. Keeps only letters, digits and hyphens, as it is used in container labels.
+ */
 const nameFrom = (folder: string): string =>
   basename(resolve(folder))
     .toLowerCase()
@@ -198,7 +200,7 @@ interface Disk {
   readonly free: number;
 }
 
-/** Disks that every machine has at the same place, the one with most room first. */
+/** Returns up to four mount points that exist on every machine, the one with the most free space first. */
 export function commonDisks(machines: readonly NewMachineFacts[]): Disk[] {
   const [first, ...others] = machines;
   return [...(first?.free ?? [])]
@@ -235,8 +237,8 @@ interface NewMachinesProbe {
 }
 
 /**
- * Returns where and how the person's own `ssh` would log in: what ~/.ssh/config says, or its defaults.
- * @param host as the person calls it, because that file knows a machine by its alias and not by its address
+ * Returns the host name, user and port that the user's own `ssh` would use for a host, according to ~/.ssh/config.
+ * @param host the name as the user typed it, because ~/.ssh/config matches aliases and not resolved addresses
  */
 async function resolveSshConfig(host: string): Promise<SshConfig> {
   // `ssh -G` only prints the settings, and connects to nothing.
@@ -249,8 +251,8 @@ async function resolveSshConfig(host: string): Promise<SshConfig> {
 }
 
 /**
- * Logs in to new machines and looks at their disks and rights. Changes nothing there.
- * @param users who may be able to log in, the most likely first
+ * Logs in to new machines and reads their free disk space and the user's sudo rights. Changes nothing there.
+ * @param users the SSH users to try, the most likely first
  */
 async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly string[]): Promise<NewMachinesProbe> {
   const credentials = await loadUserKeys(undefined).catch(() => null);
@@ -270,7 +272,9 @@ async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly
   return { user: null, machines: new Map() };
 }
 
-/** @returns the output of the probe; '' if the login or the command fails */
+/**
+ * Logs in to one new machine and runs the inspection script. Returns its output; '' if the login or the script fails.
+ */
 async function probeNewMachine(
   { host, port, key }: ScannedHostKey,
   user: string,

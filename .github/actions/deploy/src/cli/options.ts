@@ -39,7 +39,7 @@ export const timeoutsOption = (example: string) =>
 export const ADDRESS_OPTION_HELP = 'a cluster without cluster.yaml, by one of its FEs: ADDRESS, or ADDRESS:QUERY_PORT';
 export const USER_OPTION_HELP = 'StarRocks user; the password is in the environment, or you are asked';
 
-/** Adds the options that name the files of a declared cluster, and the key for its machines. */
+/** Adds the options that locate a cluster's files (cluster.yaml, generated/, known_hosts) and the SSH private key. */
 export const withClusterOptions = (command: Command): Command =>
   command
     .option(...SHARED_OPTIONS.generated)
@@ -47,7 +47,7 @@ export const withClusterOptions = (command: Command): Command =>
     .option(...SHARED_OPTIONS.knownHosts)
     .option(...SHARED_OPTIONS.identity);
 
-/** Adds the options of a cluster, and those that choose its machines and the form of the report. */
+/** Adds the options of `withClusterOptions`, plus `--hosts` and the options that choose the report's format. */
 export const withReportOptions = (command: Command): Command =>
   withClusterOptions(command)
     .option(...SHARED_OPTIONS.hosts)

@@ -12,7 +12,7 @@ const MAX_LINE_LENGTH = 64_000;
 
 /**
  * A stream that splits the output of a remote program into lines.
- * @param take returns a promise while the reader of the lines is slower than the program
+ * @param take receives each line; if it returns a promise, the stream waits for it before the next line
  */
 export class LineSplitter extends Writable {
   #rest = '';

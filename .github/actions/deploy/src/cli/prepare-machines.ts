@@ -15,9 +15,9 @@ export const fixableProblems = ({ machines }: MachineCheckResults): SafeFixOnHos
 type Preparer = Pick<MachineExaminer, 'look' | 'make'>;
 
 /**
- * Lists the fixes that the machines need, asks once, and applies them.
- * @param yes the person has agreed already
- * @returns a new examination of the machines; null if nothing was changed
+ * Lists the fixes that the machines need, such as installing Docker, asks for confirmation once, and applies them.
+ * @param yes true with `--yes`, which skips the confirmation
+ * @returns the results of checking the machines again; null if nothing was changed
  */
 export async function prepareMachines(
   examiner: Preparer,

@@ -14,25 +14,25 @@ import { askNewPassword, askStarRocksPassword } from './ask-password.ts';
 import { parseHostsOption } from './cluster-access.ts';
 import { loadUserKeys } from './user-keys.ts';
 
-/** Steps that a command adds to its run. */
+/** Callbacks by which a command customises `confirmAndRun`. */
 interface RunHooks {
   /** Returns the plan that the person is asked about; default: a dry run. */
   readonly plan?: (options: TerminalOptions) => Promise<RunReport>;
-  /** Follows the printed report of a run that has exit code 0. Left out with `--json`. */
+  /** Called after the report of a successful run (exit code 0) has been printed. Not called with `--json`. */
   readonly afterSuccess?: (options: TerminalOptions) => Promise<void>;
 }
 
-/** @returns the exit code: 0 converged, 1 failed, 2 differs */
+/** Runs `confirmAndRun`, and returns the exit code: 0 for success, 1 for failure, 2 if differences remain. */
 export const runInTerminal = async (mode: Verb, options: TerminalOptions, hooks: RunHooks = {}): Promise<number> =>
   exitCodeOfReport(await confirmAndRun(mode, options, hooks));
 
-/** Shows what the verb would do, asks, does it, and prints the result. */
+/** Shows the plan of a command, asks for confirmation, runs the command, and prints its report. */
 export async function confirmAndRun(mode: Verb, given: TerminalOptions, hooks: RunHooks = {}): Promise<RunReport> {
   const options = await withReason(mode, given);
   for (;;) {
     const { shown, given: isGiven } = await consent(mode, options, hooks);
     if (!isGiven) {
-      // The plan was already printed as text.
+      // `consent` has already printed the plan as text, so only `--json` still needs output.
       if (options.json === true) printReport(shown, options);
       return shown;
     }
@@ -51,7 +51,7 @@ export function printReport(report: RunReport, options: TerminalOptions): void {
   process.stdout.write(options.json === true ? reportJson(report) : reportText(report, options));
 }
 
-/** Asks for the reason that the record of the run keeps. */
+/** Prompts for `--reason` if the command needs one and none was given. The run's audit record stores the reason. */
 async function withReason(mode: Verb, options: TerminalOptions): Promise<TerminalOptions> {
   const { reason = '', dryRun, yes } = options;
   const isMissing = VERBS[mode].needsReason === true && reason.trim() === '';
@@ -79,7 +79,7 @@ type Consent =
 async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks): Promise<Consent> {
   if (VERBS[mode].question === undefined || options.dryRun === true || options.yes === true || !canAsk())
     return { given: true, shown: null };
-  // Fail for a missing reason now, and not after the person has agreed.
+  // This call throws if a required `--reason` is missing. Fail now, and not after the user has confirmed the plan.
   runReason(await verbInputFromOptions(mode, options), process.env);
   const shown = await (plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true }));
   const refused = isPlanRefused(shown);
@@ -99,7 +99,7 @@ export const isPlanRefused = (shown: RunReport): boolean =>
 const approvalOf = (shown: RunReport | null): string =>
   shown === null || shown.approval === null ? '' : encodeApproval(shown.approval);
 
-/** The options of all verbs, as commander parses them. */
+/** The parsed command-line options of the commands that act on a cluster, such as `deploy`, `status` and `backup`. */
 export interface TerminalOptions {
   readonly generated: string;
   readonly cluster: string;
@@ -112,17 +112,17 @@ export interface TerminalOptions {
   readonly service?: string;
   readonly reason?: string;
   readonly timeouts?: string;
-  /** `reboot`: a shell command for each machine. */
+  /** For `reboot`: a shell command to run on each machine before it reboots. */
   readonly before?: string;
-  /** Everything that is known of the run, and not only what fits on a screen. */
+  /** Print the full report, instead of a summary that fits on one screen. */
   readonly details?: boolean;
   /** Like `details`, and also prints every column of SHOW FRONTENDS and SHOW BACKENDS. */
   readonly wide?: boolean;
-  /** Nobody is asked before something changes. */
+  /** Skip the confirmation before changes. */
   readonly yes?: boolean;
   /** Name of the environment variable with root's new password. */
   readonly newPasswordEnv?: string;
-  /** `restore`: what to restore, and the name of the backup. */
+  /** For `restore`: the table or database to restore. `from` names the backup. */
   readonly what?: string;
   readonly from?: string;
   readonly task?: VerbInput['task'];
@@ -136,7 +136,7 @@ const FRAMES_MS = 200;
 
 export const terminalColour = (): ColourMode => (process.stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never');
 
-/** Runs with progress on standard error; Ctrl-C ends it cleanly. */
+/** Runs a command on the cluster and shows its progress on standard error. Ctrl-C cancels the run cleanly. */
 export async function runWithProgress(mode: Verb, options: TerminalOptions, approved = ''): Promise<RunReport> {
   const view = progressView(terminalColour());
   hideDuringQuestions(() => view.hide());

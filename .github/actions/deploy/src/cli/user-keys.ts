@@ -34,7 +34,7 @@ async function findKeys(identity: string | undefined): Promise<Keyring> {
 
 interface Agent {
   readonly socket: string;
-  /** Public halves, also of keys that this program cannot use. */
+  /** The public keys that ssh-agent offers, including those of types that this program does not support. */
   readonly keys: readonly Buffer[];
 }
 
@@ -72,7 +72,7 @@ async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
     ...[...inBoth, ...usable.filter(key => !inBoth.includes(key))].map(key => agentKey(socket, key)),
     ...files
       .filter(file => !usable.some(key => holds(file, key)))
-      // A key whose public half is unknown can be offered only after its passphrase was typed.
+      // Try key files with an unknown public key last, because offering one means asking for its passphrase first.
       .toSorted((a, b) => Number(a.publicKey === null) - Number(b.publicKey === null)),
   ];
   const unusable = [
@@ -89,7 +89,7 @@ async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
   );
 }
 
-/** null: there is no such file. @throws DeployError E_KEY_FORMAT, E_NO_KEY */
+/** Reads a private key file; null if it does not exist. @throws DeployError E_KEY_FORMAT, E_NO_KEY */
 async function fileKey(path: string): Promise<FileKey | null> {
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;
@@ -101,14 +101,17 @@ async function fileKey(path: string): Promise<FileKey | null> {
 const publicFile = (path: string): Promise<Buffer | null> =>
   readFile(`${path}.pub`, 'utf8').then(publicLine, () => null);
 
-/** The key of a line as in a .pub file; null if it is none. */
+/** Parses a public key in the format of a .pub file; null if the text is not one. */
 function publicLine(text: string): Buffer | null {
   const [type, base64 = ''] = text.trim().split(/\s+/);
   const blob = Buffer.from(base64, 'base64');
   return keyTypeOf(blob) === type && type !== '' ? blob : null;
 }
 
-/** Names the certificates and security keys beside these files, which `ssh` would use and this program cannot. */
+/**
+ * Lists the SSH certificates and hardware security keys next to these key files. `ssh` can use them, but this program
+ * cannot.
+ */
 function unsupportedKeysBeside(paths: readonly string[]): string[] {
   const names = paths.flatMap(path => [
     [`${path}-cert.pub`, 'certificate'],
@@ -129,7 +132,11 @@ const noKey = (message: string): DeployError =>
     hint: `Load a key with \`ssh-add FILE\`, or choose one with \`--identity FILE\`. ${SSH_CONFIG_NOT_READ_HINT}`,
   });
 
-/** Asks for the passphrase at once, because an explicitly chosen key has to work. @throws DeployError E_KEY_FORMAT */
+/**
+ * Loads a private key that the user chose explicitly, and asks for its passphrase at once, because no other key will be
+ * tried.
+ * @throws DeployError E_KEY_FORMAT
+ */
 async function unlockKey(text: string, source: string): Promise<FileKey> {
   const key = new FileKey(source, text, null, () => passphraseOf(text, source));
   if (key.state === 'locked') await key.unlock();

@@ -6,7 +6,10 @@ import { runInTerminal, type TerminalOptions } from './run-in-terminal.ts';
 
 type OwnParts = Pick<CommandDefinition, 'group'> & Partial<Pick<CommandDefinition, 'npmScript' | 'options' | 'run'>>;
 
-/** Defines the command of a verb. It has the usual options and action, unless `own` replaces them. */
+/**
+ * Defines the CLI command for one of the cluster operations in `VERBS`, such as `deploy` or `status`. The command gets
+ * the standard options and action, unless `own` overrides them.
+ */
 export function verbCommand(verb: Verb, own: OwnParts): CommandDefinition {
   const { does: summary, kind } = VERBS[verb];
   if (kind === 'change')
@@ -28,7 +31,7 @@ export function verbCommand(verb: Verb, own: OwnParts): CommandDefinition {
   };
 }
 
-/** Adds the usual options of a verb that changes machines. */
+/** Adds the standard options of a command that changes machines, such as `--dry-run` and `--yes`. */
 export const withChangeOptions = (command: Command): Command =>
   withReportOptions(command)
     .option(...SHARED_OPTIONS.dryRun)

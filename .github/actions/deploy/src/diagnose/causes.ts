@@ -36,7 +36,7 @@ import {
   wrongFeHost,
 } from './symptoms.ts';
 
-/** A known cause: its symptom, its meaning, and what to do. The first match is the most likely one. */
+/** A known reason why a node is unhealthy: how to recognise it, how to explain it, and what the user should do. */
 export interface KnownCause {
   readonly code: Diagnosis['code'];
   readonly recognise: Symptom;
@@ -44,7 +44,10 @@ export interface KnownCause {
   readonly todo: string | ((evidence: NodeEvidence) => string);
 }
 
-/** Builds the cause for a node whose machine fails this condition, worded as in `doctor` and a deploy. */
+/**
+ * Builds a `KnownCause` from a requirement on machines (`condition`), so that a diagnosis gives the same explanation
+ * and fix as the `doctor` command and a deploy.
+ */
 const causeFromCondition = (
   condition: Condition,
   code: KnownCause['code'],
@@ -66,8 +69,9 @@ const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
 
 /**
- * The texts come from StarRocks' NodeMgr, heartbeat_server.cpp and MetaHelper, from BDB JE and Docker, or from real
- * FEs.
+ * The known reasons why a node is unhealthy. If several match, the earlier one is the more likely. The log patterns
+ * come from StarRocks' source (NodeMgr, heartbeat_server.cpp, MetaHelper), from BDB JE and Docker, or from the logs of
+ * real FEs.
  */
 export const KNOWN_CAUSES: readonly KnownCause[] = [
   // --- the container cannot run at all
@@ -173,7 +177,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(
         /InvalidConfException|no such env variable|Non-existent environment variable|Invalid value of config|Failed to parse mem limit/i,
       ),
-      // This line follows the one that names the key.
+      // A fallback: this general error follows the more useful log line that names the wrong key.
       logLineSymptom(/error read config file/),
       waitingLogLineSymptom(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
     ),
@@ -189,7 +193,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     cause: 'The JVM does not start with these options, or its heap is too small.',
     todo: 'Correct `fe_java_options`, or give the FE more `fe_heap`.',
   },
-  // --- metadata and identity
+  // --- Causes in a node's metadata, or in the cluster id and token that it has stored
   {
     code: 'D_DROPPED',
     recognise: symptomOnlyForNodeKind(
@@ -296,7 +300,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     cause: 'Its token differs from that of this cluster: its metadata or storage comes from another cluster.',
     todo: 'Move that folder aside by hand and deploy: it joins again.',
   },
-  // --- addresses
+  // --- Causes in a node's address, registration, ports or clock
   {
     code: 'D_ADDRESS',
     recognise: anySymptom(
@@ -347,7 +351,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       isContainerRunning(evidence.node) ? failedConditionSymptom(REVERSE_LOOKUP_ANSWERS)(evidence) : null,
     ),
   ),
-  // --- a follower cannot be added
+  // --- Causes that keep an FE from joining the cluster or from keeping a majority
   {
     code: 'D_QUORUM_LOST',
     recognise: symptomOnlyForNodeKind(

@@ -65,7 +65,10 @@ const diagnoseRenamedRow = ({ row, nodes, message: cause, hint: todo }: Undeclar
   todo,
 });
 
-/** Codes that only say that a node waits for others. They are left out while another node has a cause of its own. */
+/**
+ * Diagnosis codes that only say that a node waits for other nodes. They are hidden while a node crashes for a reason of
+ * its own, which is then the real cause.
+ */
 const CONSEQUENCES: ReadonlySet<Diagnosis['code']> = new Set([
   'D_QUORUM_LOST',
   'D_LOST_LEADERSHIP',
@@ -114,7 +117,10 @@ const VAGUE: ReadonlySet<Diagnosis['code']> = new Set([
   'D_STOPPED',
 ]);
 
-/** Returns the most likely cause from the last observation and the container's log; null if neither shows a sign. */
+/**
+ * Returns the most likely reason why a node is unhealthy, from the known cluster state and the container's log alone.
+ * Returns null if they show no specific cause.
+ */
 export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string): Diagnosis | null {
   const logs = [{ name: `${node.service.name}/container.log`, text: log }];
   const answer: ProbeAnswer = { containers: {}, logs, reach: {}, machine: {} };
@@ -122,7 +128,10 @@ export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string):
   return found.find(({ code }) => !VAGUE.has(code)) ?? null;
 }
 
-/** @param change what this run has changed before it restarted the node */
+/**
+ * Returns the most likely causes of one node's failure.
+ * @param change what this run changed before it restarted the node, if anything
+ */
 function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const { node } = evidence;
   if (neverRan(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
@@ -174,8 +183,8 @@ interface UnreachedCause {
 }
 
 /**
- * The causes for a machine that was not reached. They are recognised by this tool's own error text, because nothing
- * else is known of that machine. The first match wins.
+ * The reasons why a machine could not be inspected over SSH. Each is recognised by a pattern in this tool's own error
+ * message, because nothing else is known about such a machine. The first match wins.
  */
 const UNREACHED: readonly UnreachedCause[] = [
   {
@@ -240,7 +249,10 @@ const SILENT: Omit<UnreachedCause, 'sign'> = {
   todo: 'Look at the machine’s console; set `maintenance: true` for it while it is away.',
 };
 
-/** If a machine answers but fails one of these conditions, none of its nodes can be checked. The first match wins. */
+/**
+ * Requirements on a machine without which none of its nodes can be inspected, each with its diagnosis code. The first
+ * one that the machine fails is reported.
+ */
 const HIDING: readonly (readonly [Diagnosis['code'], Condition])[] = [
   ['D_OTHER_CLUSTER', NOT_IN_OTHER_CLUSTER],
   ['D_PERMISSION', HAS_ROOT_RIGHTS],
@@ -262,7 +274,7 @@ function diagnoseMachine(
   const examined = { host, machine: answer.value, fleet };
   for (const [code, condition] of HIDING) {
     const found = evaluateCondition(condition, examined);
-    // Without root, much can still be seen as long as Docker answers.
+    // Missing root rights are no obstacle while Docker answers, because most facts about the nodes can still be read.
     if (found === null || found.code === null || (condition === HAS_ROOT_RIGHTS && answer.value.docker.known)) continue;
     return {
       node,

@@ -2,16 +2,19 @@
 export interface Diagnosis {
   /** `address/service`, the address of a machine, or `cluster`. */
   readonly node: string;
-  /** Never changes, for example `D_WRONG_HELPER`. */
+  /** A stable code of the cause, for example `D_WRONG_HELPER`. */
   readonly code: `D_${string}`;
-  /** The sign of the problem in the words of its source, with secrets redacted. */
+  /** The evidence, such as a quoted log line or error message, with secrets redacted. */
   readonly seen: string;
-  /** One sentence. */
+  /** The most likely cause, in one sentence. */
   readonly cause: string;
   /** One sentence: the next thing to do. */
   readonly todo: string;
 }
 
-/** Returns the cause for people. If `seen` is a whole sentence, it comes first, and the cause says why it matters. */
+/**
+ * Returns the text that explains a diagnosis to the user: its cause, preceded by the evidence (`seen`) if that is a
+ * whole sentence.
+ */
 export const causeText = ({ seen, cause }: Pick<Diagnosis, 'seen' | 'cause'>): string =>
   seen.endsWith('.') ? `${seen} ${cause}` : cause;

@@ -23,11 +23,13 @@ export interface NodeEvidence {
   readonly node: ClusterNode;
   /** The node's ErrMsg in SHOW FRONTENDS or SHOW BACKENDS; '' if there is none. */
   readonly error: string;
-  /** null if the machine was not asked or gave no answer. */
+  /** The machine's answer to the diagnostic probe; null if it was not probed or did not answer. */
   readonly answer: ProbeAnswer | null;
   /** Log lines of the service since it was last up, newest last. */
   readonly log: string;
-  /** The end of `log`, where the node may still be waiting for others. */
+  /**
+   * The lines of `log` since the node last finished waiting for other nodes. A wait that is logged here still lasts.
+   */
   readonly waiting: string;
   /** The connections that the node needs, each with the result of a test. */
   readonly routes: readonly (Route & { readonly found: ConnectResult })[];
@@ -59,30 +61,40 @@ export function collectNodeEvidence(
   };
 }
 
-/** Returns the machine of the node; null if it did not answer. */
+/** Returns the facts about an unhealthy node's machine, for checks of that machine; null if it did not answer. */
 export const machineEvidenceOf = ({ v, node: { host, machine }, answer }: NodeEvidence): MachineEvidence | null =>
   machine === null ? null : { host, machine, fleet: v, ...(answer !== null && { answer }) };
 
 /**
- * Matches the lines that end a wait. Every healthy join waits a little, for an FE that is ready and for its own row.
- * The lines come from our entrypoints, and from NodeMgr once a helper has told the FE its role.
+ * Matches the log lines that show that a starting node has finished waiting for other nodes. Even a healthy node waits
+ * briefly, for a ready FE and for its own registration. The lines come from our entrypoint scripts, and from StarRocks'
+ * NodeMgr once a helper has told the FE its role.
  */
 const WAIT_ENDED =
   /-entrypoint: (?:founding|joining|starting) |get fe node type \w+, name|Got role: |finished to get cluster id/;
 
-/** StarRocks' start scripts write this into `fe.out` and `be.out`, which never say that the process is up. */
+/**
+ * Matches the line that StarRocks' start scripts write into `fe.out` and `be.out` at each start. These files have no
+ * line for a successful start, so only their part after this line is read.
+ */
 const STARTS = /^start time: /;
 
 /** The line formats of an FE, of a BE, and of our entrypoints. */
 const STARROCKS_LINE = /^\S+ \S+ (?:INFO|WARN|ERROR) |^[IWEF]\d{4,8} \d\d:|-entrypoint: /m;
 
-/** Prefers the container's log if it has StarRocks' lines: the log files then only repeat them, or are outdated. */
+/**
+ * Chooses the logs to search for symptoms. If the container's own log has StarRocks' lines, only that log is used,
+ * because the log files then repeat it or are outdated.
+ */
 function relevantLogs(logs: ProbeAnswer['logs']): ProbeAnswer['logs'] {
   const console = logs.filter(log => log.name.endsWith('/container.log') && STARROCKS_LINE.test(log.text));
   return console.length > 0 ? console : logs.filter(log => !ONLY_WARNINGS.test(log.name));
 }
 
-/** Matches the warning logs. They never say that the process is up, and `fe.log` and `be.INFO` have their lines too. */
+/**
+ * Matches the names of StarRocks' warning logs. A diagnosis skips them: they do not show when the process was last up,
+ * and `fe.log` and `be.INFO` contain the same warnings.
+ */
 const ONLY_WARNINGS = /\/(?:fe\.warn\.log|(?:be|cn)\.WARNING)$/;
 
 /** Returns the unhealthy nodes, except those on machines in maintenance. */
@@ -96,8 +108,8 @@ const isWellAlone = (node: ClusterNode): boolean =>
   node.service.kind === 'be' && node.answers === true && !hasLostData(node);
 
 /**
- * The log files to read for each kind of node. They survive the container, whose own log has the lines of fe.log and
- * all lines of a BE.
+ * The log files to read for each kind of node. The container's own log repeats fe.log and all lines of a BE, but these
+ * files remain when the container is removed.
  */
 const FILES: Readonly<Record<'fe' | 'be' | 'cn', readonly string[]>> = {
   fe: ['fe.log', 'fe.warn.log', 'fe.out'],
@@ -120,7 +132,7 @@ function logsOf(node: Pick<ClusterNode, 'service'>, lines: number): ProbeQuestio
 const LINES = 300;
 const WANTED_LINES = 2000;
 
-/** Questions for the verb `logs`: the last lines of the services on one machine. */
+/** Returns the probe requests with which the `logs` command fetches the last log lines of a machine's services. */
 export const logProbeQuestions = (host: CompiledHost, service: ServiceName | null): ProbeQuestion[] =>
   allServicesOf(host)
     .filter(one => service === null || one.name === service)

@@ -36,7 +36,7 @@ export function serversWithoutKey(cluster: ClusterJson, known: KnownHosts): SshS
 export const untrustedHostNames = (cluster: ClusterJson, known: KnownHosts): string[] =>
   serversWithoutKey(cluster, known).map(knownHostsName);
 
-/** Machines and bastions whose key cluster.yaml does not pin, each once. */
+/** Returns the machines and bastions that have no `host_key` in cluster.yaml, without duplicates. */
 function unpinned({ hosts }: ClusterJson): SshServer[] {
   const all = hosts
     .filter(({ maintenance }) => !maintenance)

@@ -3,7 +3,10 @@ import { shortenText } from '../base/safe-text/visible.ts';
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
 const colours = /\u001b\[[0-9;?]*[ -/]*[@-~]/g;
 
-/** An FE prints its log4j configuration at every start: about 100 lines of XML that name each level and each file. */
+/**
+ * Matches the lines of XML that an FE prints at every start: its log4j configuration. These 100 or so lines name every
+ * log level, and so could be mistaken for errors.
+ */
 const XML = /^\s*<.*>\s*$|^=+$/;
 
 /** Returns the lines of a log without colours, blank lines and XML, oldest first. */
@@ -15,12 +18,12 @@ export const cleanLogLines = (text: string): string[] =>
     .filter(line => line !== '' && !XML.test(line));
 
 /**
- * The lines by which a process says that it is up: of StarRocksFE, of starrocks_be.cpp, and of the thrift server for
- * heartbeat_service_port, the last port that a BE opens.
+ * Matches the log lines with which an FE or a BE reports that it has started. They come from StarRocksFE, from
+ * starrocks_be.cpp, and from the thrift server for heartbeat_service_port, the last port that a BE opens.
  */
 const UP = /\b(?:FE|BE) started successfully|heartbeat has started listening port|HeartBeat Service started correctly/;
 
-/** Returns the lines after the last one that matches, because older problems are over. */
+/** Returns the lines after the last one that matches `sign`, or all lines if none matches. */
 export const linesAfterLast = (sign: RegExp, lines: readonly string[]): string[] =>
   lines.slice(lines.findLastIndex(line => sign.test(line)) + 1);
 
@@ -33,20 +36,20 @@ export function lastMatchingLine(text: string, sign: RegExp): string | null {
   return line === undefined ? null : line.trim().slice(0, 300);
 }
 
-/** Time, thread and place in the source, which a BE and an FE write before each message. */
+/** Matches the prefix that a BE or an FE writes before each log message: time, thread and source location. */
 const STAMP = /\b[IWEF]\d{4,8} [\d:.]+ +(?:\d+ )?\S+:\d+\] |\b\d{4}-\d\d-\d\d \S+ [A-Z]{4,5} \([^[]*\) \[[^\]]*\] /;
 
-/** Removes the prefix of a log line for a narrow page, where the prefix alone would fill most of the line. */
+/** Removes time, thread and source location from a log line, because they would fill most of a narrow report. */
 export const withoutLogPrefix = (line: string): string => line.replace(STAMP, '');
 
 const LINES = 30;
 const WIDTH = 400;
-/** The last lines of a start, which show how the process ended. */
+/** How many final lines of a failed start a log excerpt keeps. They show how the process ended. */
 const END = 5;
-/** Lines of each stack trace. */
+/** How many frames of each stack trace a log excerpt keeps. */
 const FRAMES = 2;
 
-/** The first lines of each start. */
+/** Matches the log lines with which a start of an FE or a BE begins. */
 const BEGINS = /-entrypoint: |StarRocks FE starting, version|^start time: |^using java version |^\s*-[DX]/;
 
 /** Matches the lines of an FE or a BE that have a log level. */
@@ -59,10 +62,14 @@ const FRAME = /^\s+(?:at |\.\.\. \d+ more|@ +0x)/;
  * raise the limit of open files.
  */
 const HARMLESS = /\] (?:BE|CN) exit step \d+: |: ulimit: open files: /;
-/** Matches the lines of our entrypoints. Except for those of every normal start, they explain a refusal to start. */
+/**
+ * Matches the log lines of our entrypoint scripts. All but the usual ones (`AS_USUAL`) say why a node did not start.
+ */
 const ENTRYPOINT = /-entrypoint: /;
 const AS_USUAL = /-entrypoint: (?:waiting|founding|joining|starting) /;
-/** Exceptions, and complaints of shells, the JVM and the C library. */
+/**
+ * Matches words that mark an error in a line without a log level, such as output of a shell, the JVM or the C library.
+ */
 const COMPLAINT =
   /Exception|\b(?:error|fatal|fail(?:ed|ure)?|invalid|cannot|could not|denied|refused|unrecognized|aborted|sig[a-z]{3,4})\b/i;
 
@@ -73,8 +80,8 @@ function isErrorLine(line: string): boolean {
 }
 
 /**
- * Returns the lines of the last start that failed. If none is known to have failed, these are the lines of the last
- * start in which the process itself wrote something: the container may just have started again.
+ * Splits a log into the node's start attempts, and returns the lines of the last attempt that logged an error. If none
+ * did, returns the last attempt in which StarRocks itself wrote something, because the newest may only just have begun.
  */
 function lastTrouble(text: string): string[] {
   const lines = linesSinceLastUp(cleanLogLines(text));
@@ -84,13 +91,14 @@ function lastTrouble(text: string): string[] {
   return failed ?? starts.findLast(start => start.some(line => !BEGINS.test(line))) ?? starts.at(-1) ?? [];
 }
 
-/** Removes numbers, because times and counters differ between two lines that say the same. */
+/** Removes all digits from a log line, so that lines that differ only in times and counters compare as equal. */
 export const withoutNumbers = (line: string): string => line.replace(/\d+/g, '');
 
 /**
  * Returns the lines of a log that explain why a node exits or does not start: the errors of its last failed start, each
  * with the head of its stack trace, and the last lines.
- * @param text the log after redaction: lines are cut here, and nobody would find half a secret later
+ * @param text the log, with secrets already masked: long lines are cut here, and half a secret could not be masked
+ * later
  * @returns at most 30 lines of about 400 characters, oldest first
  */
 export function logExcerpt(text: string): string[] {
@@ -115,8 +123,8 @@ export const LOG_EXCERPT_MARKER = '; from its log:';
 const GIST = 3;
 
 /**
- * Shortens the details of a problem for a page with little room. Of log excerpts, it keeps only the first node's: from
- * its first error on, or else its last lines.
+ * Shortens the detail lines of an error for a report with little room. If they hold log excerpts, keeps only that of
+ * the first node: from its first error on, or its last lines if it has no error.
  */
 export function shortenProblemDetail(detail: readonly string[]): readonly string[] {
   const [lead, ...rest] = detail;
@@ -134,8 +142,9 @@ export function firstLogError(text: string): string | null {
 }
 
 /**
- * Matches exits that also happen in a healthy cluster: an FE loses the leadership, misses the other followers or has to
- * copy their log; an entrypoint has waited for an FE in vain. The container's next start may succeed.
+ * Matches the log messages of exits that also happen in a healthy cluster, after which the container's next start may
+ * succeed. An FE exits if it loses the leadership, cannot reach the other followers or has to copy their log. An
+ * entrypoint script exits if it has waited too long for an FE.
  */
 const NORMAL_END =
   /transfer FE type from LEADER to|UnknownMasterException|InsufficientReplicasException|RestartRequiredException|InsufficientLogException|RollbackException|no FE of the cluster answered within|no FE registered this BE within|changed: starting over/;

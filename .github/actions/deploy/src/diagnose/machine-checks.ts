@@ -26,20 +26,20 @@ export interface MachineCheck {
   readonly check: string;
   readonly level: CheckLevel;
   readonly seen: string;
-  /** A shell command that fixes it, with the words as a comment; '' if there is nothing to fix. */
+  /** A shell command that fixes the problem, followed by advice as a `#` comment; '' if there is nothing to fix. */
   readonly mend: string;
 }
 
 const routeQuestions = (ways: readonly Route[], { address }: CompiledHost): ProbeQuestion[] =>
   ways.filter(({ from }) => from === address).map(({ to, port }) => ({ kind: 'tcp', address: to, port }));
 
-/** Returns the host names of a cluster that uses names; otherwise {}, so that no machine does a look-up. */
+/** Returns the host names that a machine's probe should resolve; {} if the cluster uses only IP addresses. */
 const hostNamesToResolve = ({ hosts }: MachineEvidence['fleet']['desired']): { readonly names?: readonly string[] } => {
   const names = hosts.map(({ address }) => address).filter(isNameAddress);
   return names.length === 0 ? {} : { names };
 };
 
-/** Returns the questions that `runMachineChecks` needs answered besides a normal observation. */
+/** Returns the probe requests that collect the extra facts that `runMachineChecks` needs about one machine. */
 export const machineCheckProbeQuestions = (host: CompiledHost, fleet: MachineEvidence['fleet']): ProbeQuestion[] => [
   { kind: 'machine', address: host.address, folder: host.deploy_dir, ...hostNamesToResolve(fleet.desired) },
   ...routeQuestions([...routesBetweenNodes(fleet), ...routesFromTools(fleet)], host),
@@ -47,10 +47,11 @@ export const machineCheckProbeQuestions = (host: CompiledHost, fleet: MachineEvi
 
 const shellText = ({ todo, command }: Fix): string => [command, todo && `# ${todo}`].filter(Boolean).join('   ');
 
-/** Judges one machine by all conditions, in a fixed order. */
+/** Checks one machine against every requirement in `MACHINE_CONDITIONS`, in a fixed order. */
 export function evaluateAllConditions(examined: MachineEvidence): ConditionResult[] {
   const all = MACHINE_CONDITIONS.flatMap(condition => evaluateCondition(condition, examined) ?? []);
-  // Either of these failures explains all other problems of the machine, so only it is reported.
+  // If the machine belongs to another cluster or the user lacks root rights, report only that: it explains all other
+  // failures.
   const first = all.find(
     ({ name, level }) => level === 'fail' && (name === NOT_IN_OTHER_CLUSTER.name || name === HAS_ROOT_RIGHTS.name),
   );
@@ -79,7 +80,7 @@ export interface PreflightResult {
 /** The result of compiling cluster.yaml. */
 interface Compiled {
   readonly cluster: ClusterJson;
-  /** Address → path → bytes. */
+  /** The compiled files' contents, by machine address and then by path. */
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
 }
 
@@ -92,10 +93,12 @@ function reached(desired: ClusterJson, { hosts }: World): MachineEvidence[] {
 }
 
 /**
- * Returns the questions to ask before a deploy, by address. A machine without containers gets all of them. A machine
- * with a restart is asked about anything that could keep the service from starting again. A node that is down starts
- * without questions, because a start can only help. Where Prometheus starts or gets new targets, the machine tests its
- * routes to them. In a cluster with host names, every machine resolves these names.
+ * Returns the probe requests that check each machine before a deploy, by address.
+ * - A machine without containers gets the full set of checks for a new machine.
+ * - A machine on which a service will restart is checked for anything that could keep it from starting again.
+ * - A node that is down is started without checks, because a start can only help.
+ * - A machine whose Prometheus starts or gets new targets tests its connections to them.
+ * - If the cluster uses host names, every machine resolves them.
  */
 export function preflightProbeQuestions(
   desired: ClusterJson,
@@ -124,7 +127,10 @@ export function preflightProbeQuestions(
 
 const isBare = ({ containers }: ObservedMachine): boolean => containers.length === 0;
 
-/** Returns the task whose conditions these steps need; null if they need no questions. */
+/**
+ * Returns what the planned steps do to a machine (add it, reboot it, or restart a service), which decides the checks
+ * that it needs first. Returns null if it needs none.
+ */
 function taskOf(steps: ReadonlySet<StepAction>, machine: ObservedMachine): MachineTask | null {
   if (isBare(machine)) return 'add';
   if (steps.has('reboot')) return 'reboot';
@@ -132,9 +138,9 @@ function taskOf(steps: ReadonlySet<StepAction>, machine: ObservedMachine): Machi
 }
 
 /**
- * Finds the problems that can cost data or time, before a deploy changes anything. The planner has already refused
- * those that a normal observation shows.
- * @param answers to `preflightProbeQuestions`, by address; a missing answer neither stops nor warns
+ * Evaluates the checks that run before a deploy changes anything, and returns the problems that can cost data or time.
+ * Problems that are visible without these checks have already stopped the planning.
+ * @param answers the machines' answers to `probesForPreflightChecks`, by address; a machine without one is skipped
  */
 export function evaluatePreflight(
   { cluster: desired, files }: Compiled,

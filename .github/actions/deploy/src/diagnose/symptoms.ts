@@ -9,7 +9,10 @@ import { openedPorts } from '../planner/world/placement.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
 import { exitMayBeTransient, firstLogError, lastMatchingLine } from './logs.ts';
 
-/** Returns what was seen, or null if the symptom is absent. A healthy node must never show a symptom. */
+/**
+ * Looks for one sign of trouble in the evidence about a node. Returns a text that quotes or describes the sign, or null
+ * if it is absent. It must return null for every healthy node.
+ */
 export type Symptom = (evidence: NodeEvidence) => string | null;
 
 export const logLineSymptom =
@@ -17,14 +20,18 @@ export const logLineSymptom =
   ({ log }) =>
     lastMatchingLine(log, sign);
 
-/** Searches only the log lines since the node's last wait ended, because every healthy join logs a short wait. */
+/**
+ * Returns a symptom that looks for a log line about a wait for other nodes. It skips waits that have ended, because
+ * every healthy node logs a short one when it joins.
+ */
 export const waitingLogLineSymptom =
   (sign: RegExp): Symptom =>
   ({ waiting }) =>
     lastMatchingLine(waiting, sign);
 
 /**
- * Finds an exception with this method in its stack trace. Neither is enough alone: healthy starts log the method too.
+ * Returns a symptom that finds this exception in the log, with this method among its first stack frames. Both are
+ * required, because the log of a healthy start names the method too.
  */
 export const stackTraceSymptom =
   (exception: string, method: string): Symptom =>
@@ -51,7 +58,7 @@ export const machineFact = ({ answer }: NodeEvidence, name: string): string => a
 
 export const containerStateOf = ({ answer, node }: NodeEvidence) => answer?.containers[node.service.name];
 
-/** Finds the engine's message about a container that it could not start. */
+/** Returns a symptom that matches Docker's error message about why the node's container could not start. */
 export const dockerErrorSymptom =
   (sign: RegExp): Symptom =>
   evidence => {
@@ -59,7 +66,10 @@ export const dockerErrorSymptom =
     return sign.test(error) ? error : null;
   };
 
-/** Turns a machine condition into a symptom, with the sentence that `doctor` and a deploy would show. */
+/**
+ * Returns a symptom that is present if the node's machine fails this requirement. Its text is the sentence that the
+ * `doctor` command and a deploy show for that failure.
+ */
 export const failedConditionSymptom =
   ({ wrong }: Pick<Condition, 'wrong'>): Symptom =>
   evidence => {
@@ -103,7 +113,7 @@ export function takenPort({ node }: NodeEvidence): string | null {
   const strangers = node.machine?.listeners.filter(
     one => one.service !== node.service.name && Object.values(openedPorts(node.service)).includes(one.port),
   );
-  // A process that is just ending has no owner any more, so prefer one that has.
+  // Prefer a listener whose process is known. The owner is `?` while a process is exiting.
   const stranger = strangers?.find(one => one.owner !== '?') ?? strangers?.[0];
   return stranger === undefined ? null : `port ${stranger.port} is held by ${stranger.service ?? stranger.owner}`;
 }
@@ -121,7 +131,7 @@ export function crashLoop(evidence: NodeEvidence): string | null {
   const status = state?.status ?? node.container?.state;
   const restarts = state?.restarts ?? node.container?.restarts ?? 0;
   const age = Number(machineFact(evidence, 'now')) - Date.parse(node.container?.started_at ?? '') / 1000;
-  // Without the machine's own clock, the exit code of the last process says that it has just ended.
+  // If the machine's time is unknown, take a recorded exit code as the sign that the process has just restarted.
   const isYoung = Number.isNaN(age) ? node.container?.exit !== undefined : age < YOUNG_SECONDS;
   const young = status === 'running' && restarts > MANY_RESTARTS && isYoung;
   if (status !== 'restarting' && !young) return null;
@@ -130,7 +140,10 @@ export function crashLoop(evidence: NodeEvidence): string | null {
   return `${restarts} restarts${code}${error === null ? '' : `: ${error}`}`;
 }
 
-/** Whether the node crashes for a reason of its own. An FE that lacks its peers exits too, but recovers with them. */
+/**
+ * Whether a node is in a crash loop that is its own fault. Exits that end when other nodes return, such as those of an
+ * FE without a majority, do not count.
+ */
 export const crashesOnItsOwn = (evidence: NodeEvidence): boolean =>
   crashLoop(evidence) !== null && !exitMayBeTransient(evidence.log);
 
@@ -146,8 +159,9 @@ const frontendsOf = ({ v }: NodeEvidence, id: string): number =>
   v.frontends.filter(({ machine }) => machine?.fe.cluster_id === id).length;
 
 /**
- * Detects that SHOW FRONTENDS came from another cluster. An FE that founded its own cluster answers for that one, and
- * no FE contradicts it while the true leader is down. The data of all other nodes must then stay where it is.
+ * Detects that SHOW FRONTENDS was answered by an FE that has accidentally founded a separate cluster: more FEs store
+ * this node's cluster id than the id in the answer. This can happen while the real leader is down, and the user must
+ * then not be told to move this node's data aside.
  */
 export function foreignClusterSymptom(evidence: NodeEvidence): string | null {
   const ids = clusterIds(evidence);
@@ -179,7 +193,7 @@ export function addressMismatch({ node, log }: NodeEvidence): string | null {
     : line;
 }
 
-/** Whether the FE has a vote: it must be a follower that a deploy has already started. */
+/** Whether this FE counts for the majority: it is a follower, and has been started at least once. */
 const votes = (node: FeNode): boolean => node.service.role === 'follower' && !neverRan(node);
 
 export function lostQuorum({ v }: NodeEvidence): string | null {
@@ -195,7 +209,7 @@ export function blockedRoutes({ routes }: NodeEvidence): string | null {
   return shut.length === 0 ? null : shut.map(describeBlockedRoute).join(', ');
 }
 
-/** Finds the FE that be-entrypoint.sh could not reach. */
+/** Extracts the host and port of an unreachable FE from a log line of be-entrypoint.sh; they are at index 1 and 2. */
 const asked = (line: string): readonly (string | undefined)[] =>
   /Can this machine reach \[?([\w.:-]+)\]?:(\d+)\?/.exec(line) ?? [];
 

@@ -10,14 +10,17 @@ import { testRestoreNewestBackup } from './backup/prove-backup.ts';
 import { type RestoreRequest, restore } from './backup/restore.ts';
 import { changePassword, type NewPassword } from './password/change-password.ts';
 
-/** The input of a run, with the parts that only one verb reads. */
+/** The input of any command that runs against a cluster, including options that only one command reads. */
 export interface VerbInput extends RunInput {
-  /** `backup`: test a restore of the newest backup, and make no new one. */
+  /** Only for the `backup` command: test-restore the newest backup instead of making a new one. */
   readonly prove?: boolean;
-  /** `restore`: `all`, a database, or a table as `sales.orders`. */
+  /** Only for the `restore` command: what to restore. It is `all`, a database, or a table such as `sales.orders`. */
   readonly what?: string;
   readonly task?: RestoreRequest['task'];
-  /** `password`: gets the new one, for example by asking a person. Default: it is read from the environment. */
+  /**
+   * Only for the `password` command: gets the new password, for example by prompting the user. If absent, the new
+   * password is read from the environment.
+   */
   readonly getNewPassword?: () => Promise<NewPassword>;
 }
 
@@ -29,7 +32,8 @@ interface RunContext {
 }
 
 /**
- * Runs a verb for the Action or for a terminal. Problems on the machines are in the report.
+ * Runs a command such as `deploy` or `backup`, for the GitHub Action or for the CLI. Failures on the machines are
+ * returned in the report.
  * @throws DeployError for a problem that a person must fix first, before anything changes
  */
 export async function runVerb(input: VerbInput, { env, onProgress, signal, begins }: RunContext): Promise<RunReport> {

@@ -27,16 +27,16 @@ export const withoutAddress = (text: string, address: string): string => replace
 /** An IP address in two parts: its last number, and all before that. */
 const ADDRESS_PARTS = /^((?:\d{1,3}\.){3}|[\da-f:]+:)([\da-f]{1,4})$/;
 
-/** A longer list is hard to read. */
+/** The most address ranges that are listed before the rest is abbreviated. */
 const MAX_RANGES = 6;
 
-/** Joins neighbouring addresses and keeps the order: `192.168.1.10–39, 192.168.2.4`. */
+/** Formats addresses as a list in which consecutive ones become a range: `192.168.1.10–39, 192.168.2.4`. */
 export function addressRangeText(addresses: readonly string[]): string {
   const texts = addressRanges(addresses).map(({ text }) => text);
   return abbreviateList(texts, MAX_RANGES);
 }
 
-/** Returns each range with the number of its addresses. */
+/** Groups consecutive addresses into ranges, and returns the text and the size of each range. */
 export function addressRanges(addresses: readonly string[]): { readonly text: string; readonly count: number }[] {
   const ranges: string[][] = [];
   for (const address of new Set(addresses)) {
@@ -50,7 +50,7 @@ export function addressRanges(addresses: readonly string[]): { readonly text: st
   });
 }
 
-/** Returns the ranges as markdown for a table cell, without a line break inside a range. */
+/** Formats addresses as ranges for a markdown table cell. Word joiners keep a line from breaking inside a range. */
 export const addressCell = (addresses: readonly string[]): string =>
   escapeMarkdown(addressRangeText(addresses)).replaceAll('–', '&#8288;–&#8288;');
 

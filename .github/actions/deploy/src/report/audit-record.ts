@@ -35,7 +35,7 @@ export function auditRecord(report: RunReport, repository: string, before: World
   };
 }
 
-/** Returns one run for a terminal: who did what and why, and which machines keep the record. */
+/** Formats the audit record of one run for a terminal: who did what and why, and which machines store the record. */
 export function auditRecordText(run: AuditRecord & { readonly hosts: readonly string[] }): string {
   const {
     started,
@@ -52,7 +52,7 @@ export function auditRecordText(run: AuditRecord & { readonly hosts: readonly st
     notes = [],
     interruption,
   } = run;
-  // For a run from a terminal, `run` is `user@machine`, which already names the actor.
+  // For a run that was started in a terminal, `where` is `user@machine`, so do not print the user twice.
   const from = where?.startsWith(`${actor}@`) === true ? [where] : [actor, where].filter(Boolean);
   const changes = uncommitted === true ? ' and changes that were not committed' : '';
   const lines = [

@@ -13,7 +13,10 @@ interface CheckOutcome {
   readonly patch: string;
 }
 
-/** Puts diagnostics at their line, and a stale generated/ at line 1 of cluster.yaml, the file that people edit. */
+/**
+ * Returns a GitHub annotation for each compiler diagnostic. An outdated generated/ folder is reported at line 1 of
+ * cluster.yaml, because that is the file that people edit.
+ */
 export function checkAnnotations({ diagnostics, differences }: CheckOutcome, clusterFile: string): Annotation[] {
   const lines = diagnostics.map(
     ({ severity: level, code, message, hint, file, line, endLine, column, endColumn }): Annotation => ({

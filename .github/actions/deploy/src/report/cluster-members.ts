@@ -7,7 +7,10 @@ import type { NodeState } from './machine-table.ts';
 /** The members of a cluster, and what is known of the replicas of its tables. */
 export interface ClusterMembers
   extends Pick<ClusterSurvey, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'> {
-  /** Nodes that did not answer in time, and that no leader shows dead. They are `alive` only if a leader says so. */
+  /**
+   * The nodes that did not answer in time, except those that the leader FE reports as dead. Their `alive` is true only
+   * if the leader reports them as alive.
+   */
   readonly silent?: ReadonlySet<ClusterMemberRow>;
 }
 
@@ -18,7 +21,7 @@ export function memberState(row: ClusterMemberRow, { silent }: Pick<ClusterMembe
   return row.alive ? 'up' : 'down';
 }
 
-/** The nodes with one address. */
+/** The FE, BEs and CNs that run on one machine. */
 export interface MachineMembers {
   readonly address: string;
   readonly frontend: FrontendRow | null;
@@ -26,7 +29,7 @@ export interface MachineMembers {
   readonly compute_nodes: readonly BackendRow[];
 }
 
-/** Groups the members by address: first those with an FE, then by address. */
+/** Groups the cluster's nodes by machine. Machines with an FE come first, and each group is sorted by address. */
 export function membersByMachine({
   frontends,
   backends,
@@ -45,7 +48,7 @@ export function membersByMachine({
 
 type Nodes = Pick<ClusterSurvey, 'frontends' | 'backends' | 'compute_nodes'>;
 
-/** Returns the releases that nodes run, with the addresses. */
+/** Maps each StarRocks release that runs in the cluster to the addresses of the machines that run it. */
 export function hostsByRelease({ frontends, backends, compute_nodes }: Nodes): Map<string, string[]> {
   const found = new Map<string, string[]>();
   for (const { version, host } of [...frontends, ...backends, ...compute_nodes]) {

@@ -13,7 +13,9 @@ import { type Note, newNote, noticeNote } from './note.ts';
 import { fitNotes, noteOnScreen } from './note-screen.ts';
 import { type ColourMode, styledText, wrapText } from './terminal-text.ts';
 
-/** The `host` of checks that are about no machine: this checkout, and the repository at GitHub. */
+/**
+ * Placeholder values of `host` for checks of the local checkout and of the GitHub repository, which have no machine.
+ */
 export const [HERE, GITHUB] = ['here', 'GitHub'] as const;
 
 /** The result of a check, with the changes that `doctor --fix` would make if it has a safe fix. */
@@ -31,7 +33,7 @@ const LEVEL_LABELS: Record<CheckLevel, string> = {
 const checkLine = (level: CheckLevel, hosts: readonly string[], what: string): string =>
   escapeControlCharacters(`${LEVEL_LABELS[level]} ${hosts.join(', ')}  ${what}`);
 
-/** Counts the passed checks of each machine. A list of them would hide the failed ones. */
+/** Returns lines that count the passed checks per machine. Listing each passed check would bury the failed ones. */
 export function passedCheckLines(all: readonly MachineCheck[]): string[] {
   const hosts = new Map<string, number>();
   for (const { host, level } of all) hosts.set(host, (hosts.get(host) ?? 0) + Number(level === 'ok'));
@@ -42,11 +44,11 @@ export function passedCheckLines(all: readonly MachineCheck[]): string[] {
   });
 }
 
-/** The same result on several machines. */
+/** A check result, with all the machines that have this same result. */
 interface CheckGroup {
   readonly first: DoctorCheck;
   readonly hosts: readonly string[];
-  /** The result as a sentence. It begins with the name of the check if it names no machine. */
+  /** The result as a sentence. It is prefixed with the name of the check, unless the sentence mentions the machine. */
   readonly text: string;
 }
 
@@ -60,8 +62,8 @@ function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
 }
 
 /**
- * Lists all checks of this checkout and of GitHub, and those of machines that did not pass. Machines with the same
- * result share a line, and one command writes all kernel settings of a machine.
+ * Returns the detailed output of `doctor`: every local and GitHub check, and each machine check that did not pass.
+ * Machines with the same result share a line. The fixes for kernel settings are merged into one shell command.
  */
 export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
   const told = all.filter(({ level, host }) => level !== 'ok' || host === HERE || host === GITHUB);
@@ -86,7 +88,7 @@ export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
 function seenWithoutAddress({ host, seen }: MachineCheck): string {
   if (host === HERE || host === GITHUB) return seen;
   return replaceAddress(seen, host, at => {
-    // `[fd00::1]:9030` stays as it is.
+    // Keep an IPv6 address in brackets, such as `[fd00::1]:9030`, because a port follows it.
     if (seen[at - 1] === '[') return host;
     return at === 0 ? 'The machine' : 'the machine';
   });
@@ -101,14 +103,14 @@ export function checksSummary(all: readonly MachineCheck[]): string {
   return `${plural(all.length, 'check')} of ${looked}: ${count('fail')} to fix, ${count('warn')} to consider, ${count('unknown')} not known.`;
 }
 
-/** Lines of the smallest terminal that are left for results. */
+/** The number of lines that check results may take, so that the output fits on a 24-line terminal. */
 const RESULT_LINES = 16;
-/** A kernel or a package manager may print a long message. */
+/** The most lines shown of one message. Messages from a kernel or a package manager can be long. */
 const MESSAGE_LINES = 3;
 
 /**
- * Returns the checks of `doctor` on one screen: what a deploy needs first, and then what would be better.
- * @param next commands that do the rest
+ * Renders the results of `doctor` to fit on one screen: failed checks first, then warnings.
+ * @param next lines to print below the results, such as the commands to run next
  */
 export function doctorScreen(all: readonly DoctorCheck[], next: readonly string[], colour: ColourMode): string {
   const wrong = groupChecks(all.filter(({ level }) => level === 'fail' || level === 'warn'));
@@ -145,7 +147,7 @@ export interface SafeFixOnHost {
   readonly found: ConditionResult & { readonly changes: readonly MachineChange[] };
 }
 
-/** Returns the results that have a safe fix, which harms nothing else on the machine. */
+/** Returns the failed checks of one machine that `doctor --fix` can fix without harming anything else there. */
 export const safeFixesOn = (host: string, all: readonly ConditionResult[]): SafeFixOnHost[] =>
   all.flatMap(found => (found.changes === undefined ? [] : [{ host, found: { ...found, changes: found.changes } }]));
 

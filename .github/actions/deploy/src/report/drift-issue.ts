@@ -23,7 +23,7 @@ export const driftIssueMarker = (cluster: string): string => hiddenMarker('drift
 export interface DriftRow {
   readonly where: string;
   readonly what: string;
-  /** Identifies the difference across checks, so it has no reasons or counts, which change each time. */
+  /** Identifies this difference from one drift check to the next. It has no reasons or counts, because those change. */
   readonly name: string;
 }
 
@@ -74,12 +74,12 @@ function readFirstSeen(body: string | null): Record<string, string> {
   }
 }
 
-/** Limit in characters, so that the stored times never make the issue too long. */
+/** The most characters that the compressed first-seen times may take, so that the issue stays within GitHub's limit. */
 const MAX_PACKED_LENGTH = 24_000;
-/** Limits the unpacked size of the stored times, so that an edited issue cannot exhaust this program's memory. */
+/** The size limit when decompressing data from the issue's text, so that an edited issue cannot exhaust the memory. */
 const MAX_UNPACKED_BYTES = 4 * 2 ** 20;
 
-/** Stores as many of the first entries as fit. */
+/** Compresses the first-seen time of each difference to base64. Drops the last entries if the result is too long. */
 function packFirstSeen(since: Readonly<Record<string, string>>): string {
   const entries = Object.entries(since);
   for (let count = entries.length; ; count = Math.floor(count / 2)) {
@@ -90,9 +90,9 @@ function packFirstSeen(since: Readonly<Record<string, string>>): string {
 }
 
 /**
- * Returns the drift issue of a cluster; null if all is as declared.
- * @param before current text of the issue, or null
- * @param now ISO 8601
+ * Renders the GitHub issue that lists how a cluster differs from cluster.yaml; null if nothing differs.
+ * @param before the current text of the issue; null if there is no issue yet
+ * @param now the current time in ISO 8601
  */
 export function driftIssue(
   report: RunReport,

@@ -7,7 +7,7 @@ import { PAGE_WIDTH, padToWidth, textWidth } from './terminal-text.ts';
 /** A timeline with more bars than this is not drawn, because it would be unreadable. */
 const MAX_BARS = 60;
 
-/** Returns `1:05` for 65. */
+/** Formats seconds as minutes and seconds: 65 becomes `1:05`. */
 const clockText = (seconds: number): string =>
   `${Math.floor(seconds / 60)}:${String(Math.round(seconds % 60)).padStart(2, '0')}`;
 
@@ -27,8 +27,8 @@ const DAY = Date.UTC(2000, 0, 1);
 const isDrawable = (bars: readonly TimelineBar[]): boolean => bars.length > 0 && bars.length <= MAX_BARS;
 
 /**
- * Returns the expected steps as a Mermaid drawing; null if there are none or too many. If steps run beside longer ones,
- * it marks those that decide how long the deploy takes.
+ * Draws the planned steps as a Mermaid Gantt chart; null if there are none or too many. If some steps run in parallel,
+ * highlights the critical path.
  */
 export function ganttDrawing(bars: readonly TimelineBar[]): string[] | null {
   if (!isDrawable(bars)) return null;

@@ -56,7 +56,7 @@ function frontendsText({ probes, failed, reads, writes }: ClientInterruption): s
   const word = sum === 1 ? 'failure' : 'failures';
   const failures =
     sum === 0 ? 'no unexpected failure' : `${numberFormat.format(sum)} unexpected ${word} (${where.join(', ')})`;
-  // While no FE answers, none reaches the leader either.
+  // If there was a time when no FE answered at all, report that gap: it implies a gap without a leader too.
   const [gaps, missing] = reads.longest_seconds > 0 ? [reads, 'no FE answered'] : [writes, 'no leader'];
   const move = gaps.leader === null ? '' : `, when the leader moved from ${gaps.leader.from} to ${gaps.leader.to}`;
   const gap = gaps.longest_seconds === 0 ? '' : `, ${missing} for ${longestGapText(gaps)}${move}`;

@@ -34,7 +34,7 @@ import {
 } from './verdict.ts';
 
 /**
- * Returns the run as GitHub markdown: the verdict, the reasons, the steps, the hosts, and the FE and BE tables.
+ * Renders a run's report as a GitHub job summary: its result, problems, steps, hosts, and the FE and BE tables.
  * @param limit in bytes; longer text is cut between lines, with a note
  */
 export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string {
@@ -158,7 +158,7 @@ const HOST_EMOJIS: Record<HostOutcome, string> = {
   planned: '📝',
 };
 
-/** Hosts with the same outcome share a row. */
+/** Returns the collapsed table of hosts and their outcomes. Hosts with the same outcome share a row. */
 function hostsSection({ hosts: all }: RunReport): PageSection {
   const groups = groupBy(all, ({ outcome, services, why }) => JSON.stringify([outcome, services, why]));
   const body = [...groups.values()].map(([{ address, outcome, services, why }, ...others]) =>
@@ -228,7 +228,7 @@ function footer({ mode, version, commit, run, plan_digest, counters }: RunReport
   return [`<sub>${facts.filter(fact => fact !== null).join(' · ')}</sub>`];
 }
 
-/** Problems that are visible at once. The others are folded. */
+/** How many problems the summary shows openly. The rest go into a collapsed section. */
 const UNFOLDED_PROBLEMS = 3;
 
 /** Returns the first problems with cause, next action and log lines, and then the other problems, folded. */
@@ -256,7 +256,7 @@ function failureSections(report: RunReport): PageSection[] {
   ];
 }
 
-/** If there are no problems, the errors that the verification found are the reasons. */
+/** Returns why a run failed: its problems or, if it has none, the errors that the final check of the cluster found. */
 function failureReasons({ problems, findings }: RunReport): Note[] {
   if (problems.length > 0) return problems.map(problemNote);
   return findings

@@ -1,6 +1,6 @@
 import type { Problem } from '../base/error.ts';
 
-/** Turns an error of the runner's own disk into a problem; null for any other error, which is a bug in this tool. */
+/** Converts a local file system error into a problem for the user. Returns null for any other error, which is a bug. */
 export function localFileProblem(error: unknown): Problem | null {
   if (!(error instanceof Error)) return null;
   const { code, path, syscall } = error as NodeJS.ErrnoException;

@@ -63,17 +63,20 @@ function countNodes(kind: NodeCount['kind'], rows: readonly BackendRow[], seen: 
 const isAliveForLeader = (row: ClusterMemberRow | null): boolean =>
   row !== null && (row.alive || row.raw['Alive'] === 'true');
 
-/** Whether the node has been deployed, and its row or its own answer shows if it runs. */
+/**
+ * Whether it is known if the node runs: it has been deployed, and the leader lists it or a direct probe has a result.
+ */
 const hasKnownState = (node: ClusterNode): boolean => !neverRan(node) && (node.row !== null || node.answers !== null);
 
-/** Returns the machines of a declared cluster, also while it has no leader. Leaves out nodes that never ran. */
+/** Returns the state of each machine in cluster.yaml, even if no FE is the leader. Leaves out nodes that never ran. */
 export function declaredMachineStates(
   desired: ClusterJson,
   world: World,
   thin_tables: Known<LowReplicaTables> = unknown('not asked'),
 ): MachineState[] {
   const v = readOnlyView(desired, world);
-  // Show a removed node only while the cluster may still list it. Its machine may run again after it was dropped.
+  // Show a node that was removed from cluster.yaml only while StarRocks may still list it as a member. A dropped node
+  // is hidden even if its machine runs again.
   const isMember = (node: ClusterNode): boolean => v.rows === null || node.row !== null;
   const isLate = (node: ClusterNode): boolean => isTimedOutAnswer(world.answers[node.key]);
   const silent = new Set<ClusterMemberRow>();
@@ -82,7 +85,8 @@ export function declaredMachineStates(
     if (node.row === null ? node.answers === null : shown.alive && isLate(node)) silent.add(shown);
     return shown;
   };
-  // Without a leader there are no rows. Unreached machines are still shown if other nodes prove that a cluster exists.
+  // Without a leader FE, there is no member list. Unreachable machines are then still shown, provided that other nodes
+  // prove that the cluster exists.
   const isLeaderless =
     v.rows === null && [...v.frontends, ...v.backends].some(node => hasKnownState(node) || isLate(node));
   const isShown = (node: ClusterNode): boolean =>
@@ -110,7 +114,7 @@ export function declaredMachineStates(
 
 const WORST_FIRST: readonly FailureSeverity[] = ['outage', 'loads', 'unknown', 'pause', 'none'];
 
-/** Returns the worst that happens if this machine fails now. */
+/** Returns the worst effect on the cluster if this machine failed now, such as an outage or a leader election. */
 export function failureEffect(machine: MachineMembers, seen: ClusterMembers): FailureEffect {
   const nodes = [
     ...(machine.frontend === null ? [] : [machine.frontend]),
@@ -173,7 +177,7 @@ function effectOnUnhealthyTablets(
   const unhealthy = tablets.value.unhealthy - (tablets.value.own_unhealthy ?? 0);
   if (unhealthy === 0) return [];
   const dead = backends.filter(({ host, alive, tablet_num }) => !alive && tablet_num > 0 && host !== address);
-  // No machine has two replicas of a tablet.
+  // Count machines and not BEs: a tablet has at most one replica per machine, so each machine costs it at most one.
   const missing = new Set(dead.map(({ host }) => host)).size;
   const fewest = thin_tables.known && thin_tables.value.two_replicas.length > 0 ? 2 : 3;
   const down = dead.length === 1 ? 'a BE is down' : `${dead.length} BEs are down`;

@@ -15,33 +15,36 @@ export interface FailureEffect {
   readonly why: string;
 }
 
-/** A node that did not answer in time is `slow` if the leader shows it alive, and `unknown` without a leader's row. */
+/**
+ * The state of a node. One that did not answer in time is `slow` if the leader FE reports it as alive, and `unknown` if
+ * there is no report from a leader.
+ */
 export type NodeState = 'up' | 'slow' | 'unknown' | 'down';
 
-/** The BEs or the CNs of a machine. */
+/** How many BEs, or how many CNs, one machine has, and how many of them run. */
 export interface NodeCount {
   readonly kind: 'BE' | 'CN';
   readonly count: number;
   /** The number of running nodes, including slow ones. */
   readonly alive: number;
-  /** Absent unless one of them gave no answer in time. */
+  /** The state of a node on this machine that did not answer in time; absent if all answered. */
   readonly silent?: Extract<NodeState, 'slow' | 'unknown'>;
 }
 
-/** Whether a leader may exist unseen: no FE is known to run, and at least one did not answer. */
+/** Whether it is unknown if the cluster has a leader: no FE is known to run, but at least one FE did not answer. */
 export const isLeaderUnknown = (frontends: readonly (NodeState | MachineState['fe'])[]): boolean =>
   frontends.includes('unknown') && frontends.every(state => state === null || state === 'unknown' || state === 'down');
 
 export interface MachineState {
   readonly address: string;
   readonly fe: 'leader' | 'follower' | 'observer' | Exclude<NodeState, 'up'> | null;
-  /** Its BEs, or else its CNs. */
+  /** The count of the machine's BEs or, if it has none, of its CNs. */
   readonly nodes: NodeCount | null;
-  /** Its CNs, if it has BEs too. */
+  /** The count of the machine's CNs, only if it has both BEs and CNs. */
   readonly compute_nodes?: NodeCount;
-  /** More than one in the middle of an upgrade. */
+  /** The StarRocks releases that the machine's nodes run. There can be several during an upgrade. */
   readonly releases: readonly string[];
-  /** The fullest disk of its BEs that run. */
+  /** The usage of the fullest disk among the machine's running BEs, in percent. */
   readonly disk_percent: number | null;
   readonly if_it_fails: FailureEffect;
 }
@@ -93,7 +96,7 @@ export function machineTable(
 /** The most characters of a host name that the table shows, because a name may be wider than the page. */
 const LONGEST_NAME = 26;
 
-/** Up to this number, each machine has its own line. */
+/** In a cluster with more machines than this, machines in the same state share a line of the table. */
 const MAX_UNGROUPED_MACHINES = 10;
 
 function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {
@@ -110,14 +113,14 @@ function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {
   ];
 }
 
-/** `1`, `1 CN`, `down`, `CN down`, `1 of 2`, `2, slow` */
+/** Formats a machine's node count for the table, such as `1`, `1 CN`, `down`, `CN down`, `1 of 2` or `2, slow`. */
 function countText({ kind, count, alive, silent }: NodeCount): string {
   const unit = kind === 'CN' ? ' CN' : '';
   if (count === 1 && (alive === 0 || silent !== undefined)) return `${unit} ${silent ?? 'down'}`.trim();
   return `${alive === count ? '' : `${alive} of `}${count}${unit}${silent === undefined ? '' : `, ${silent}`}`;
 }
 
-/** `10.0.0.14–20 and 5 more` */
+/** Formats addresses as their first range and a count of the rest: `10.0.0.14–20 and 5 more`. */
 function addressesText(addresses: readonly string[]): string {
   const [first] = addressRanges(addresses);
   const more = addresses.length - (first?.count ?? 0);

@@ -1,18 +1,18 @@
 import { escapeControlCharacters, shortenText } from '../base/safe-text/visible.ts';
 
-/** A longer text is cut. The JSON report has it in full. */
+/** The most characters of one text that markdown shows. The JSON report has the full text. */
 const MAX_TEXT_LENGTH = 2000;
 
 /**
- * Makes foreign text safe in markdown: it cannot create markup, HTML, links, mentions or issue numbers, or leave its
- * line or table cell.
+ * Escapes untrusted text for markdown, so that it cannot create markup, HTML, links, mentions or issue references, or
+ * break out of its line or table cell.
  */
 export function escapeMarkdown(text: string): string {
   return (
     escapeControlCharacters(shortenText(text, MAX_TEXT_LENGTH))
       .replace(/[&<>`|*_~[\]#\\]|:(?=\/\/)|(?<=www)\./gi, character => `&#${character.charCodeAt(0)};`)
-      // GitHub decodes entities before it looks for mentions and emoji (`:a:` in `fd00::a:1`), so only a comment
-      // prevents them.
+      // Put an empty HTML comment after `@` and `:` to prevent mentions and emoji (`:a:` in `fd00::a:1`). Entities
+      // would not work, because GitHub decodes them first.
       .replace(/@|:(?=(?!\d{1,2}:)[\da-f]{1,4}:)/g, '$&<!-- -->')
   );
 }
@@ -26,7 +26,7 @@ export function runLink(run: string): string {
   return id === undefined ? escapeMarkdown(run) : `[${id}](${run})`;
 }
 
-/** Returns log lines in a fence that none of them can close; [] for no lines. */
+/** Wraps lines in a markdown code block, with a fence longer than any run of backticks in them; [] for no lines. */
 export function codeFence(lines: readonly string[], language = ''): string[] {
   if (lines.length === 0) return [];
   const shown = lines.map(line => escapeControlCharacters(shortenText(line, MAX_TEXT_LENGTH)));
@@ -46,9 +46,9 @@ export const markdownHeader = (names: readonly string[]): string[] => [
 
 /** A part of a page that can be cut between its lines. */
 export interface PageSection {
-  /** Sections with a lower rank are kept longer. */
+  /** The section's priority when the page is too long: sections with a higher number are cut first. */
   readonly rank: number;
-  /** Name of the lines, such as `rows of SHOW BACKENDS`, for the note about cut lines. */
+  /** What the lines of `body` are called in the notice that some were cut, such as `rows of SHOW BACKENDS`. */
   readonly lines: string;
   readonly before: readonly string[];
   readonly body: readonly string[];
@@ -78,24 +78,27 @@ export function alertBox(kind: 'CAUTION' | 'WARNING', rank: number, all: readonl
   };
 }
 
-/** Returns the HTML comment by which the next run finds and replaces a text. The name of a cluster is `[a-z0-9-]`. */
+/**
+ * Returns the invisible HTML comment by which a later run finds this cluster's pull request comment or issue, to update
+ * it. Cluster names consist of `[a-z0-9-]`, so the filter does not change a valid one.
+ */
 export const hiddenMarker = (kind: 'plan' | 'drift', cluster: string): string =>
   `<!-- starrocks-ha:${kind} ${cluster.replace(/[^\w-]/g, '').slice(0, 100)} -->`;
 
 /** GitHub rejects a longer comment, issue or pull request (422). */
 export const GITHUB_TEXT_LIMIT = 65_536;
 
-/** The runner drops the whole summary of a step if it is longer. */
+/** The size limit of a job summary, in bytes. GitHub's runner drops the whole summary of a step if it is larger. */
 export const JOB_SUMMARY_LIMIT = 1024 * 1024;
 
-/** Every line costs its bytes and one for the line break. */
+/** Returns the size of the lines in bytes, including one line break each. */
 const byteCount = (lines: readonly string[]): number =>
   lines.reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0);
 
 /**
- * Joins the sections within `limit` bytes. A section that does not fit keeps its first lines and its end, so that no
- * table or fold stays open. The last line says what is missing.
- * @param whole where to find everything: `the job summary has all`
+ * Joins sections into a markdown page of at most `limit` bytes. A section that does not fit loses the last lines of its
+ * body but keeps its closing tags. A notice at the end of the page says what was cut.
+ * @param whole the part of that notice that says where the full text is, such as `the job summary has all`
  */
 export function markdownPage(given: readonly PageSection[], limit: number, whole: string): string {
   const sections = given.filter(({ before, body }) => before.length + body.length > 0);

@@ -2,7 +2,7 @@ import { mysqlTable, tableWidth, truncateToWidth } from './terminal-text.ts';
 
 type Row = Readonly<Record<string, string>>;
 
-/** How much of SHOW FRONTENDS and SHOW BACKENDS fits. */
+/** Limits how wide the tables of SHOW FRONTENDS and SHOW BACKENDS are printed. */
 export interface TableWidthLimit {
   /** Width of the terminal in characters; infinite for a file. */
   readonly columns: number;
@@ -13,14 +13,14 @@ export interface TableWidthLimit {
 /** Shows every column at full width, for reports that go into files. */
 export const UNLIMITED_TABLE_WIDTH: TableWidthLimit = { columns: Number.POSITIVE_INFINITY, wide: true };
 
-/** StarRocks' names, the most important first: a narrow terminal drops the last ones. */
+/** The columns to show of each SHOW statement, the most important first. A narrow terminal drops the last ones. */
 const PREFERRED_COLUMNS = {
   frontends: ['IP', 'Role', 'Alive', 'Join', 'Version', 'LastHeartbeat', 'StartTime', 'ReplayedJournalId', 'QueryPort'],
   backends: ['IP', 'Alive', 'TabletNum', 'Version', 'LastHeartbeat', 'MaxDiskUsedPct', 'LastStartTime', 'BackendId'],
   compute_nodes: ['IP', 'Alive', 'Version', 'LastHeartbeat', 'NumRunningQueries', 'MemUsedPct', 'LastStartTime'],
 };
 
-/** Columns that appear next to Alive only if a node does not have this healthy value. */
+/** The value that each of these columns has on a healthy node. Such a column is shown only if some node differs. */
 const HEALTHY_VALUES: Readonly<Record<string, string>> = {
   ErrMsg: '',
   SystemDecommissioned: 'false',
@@ -71,10 +71,12 @@ const HEALTH_COLUMNS = [
   'Version',
 ];
 
-/** The value of a healthy node, which needs no column. */
+/** Returns the value that a column has on a healthy node. A column in which all nodes have this value is hidden. */
 const healthyValue = (name: string): string => (name === 'SystemDecommissioned' ? 'false' : '');
 
-/** Returns the important columns that are not empty, or all columns if the rows have none of them. */
+/**
+ * Returns the columns of `HEALTH_COLUMNS` in which some row has a value worth showing; all columns if there are none.
+ */
 export function healthColumns(rows: Rows): string[] {
   const all = [...new Set(rows.flatMap(row => Object.keys(row)))];
   const key = HEALTH_COLUMNS.filter(name => rows.some(row => ![undefined, '', healthyValue(name)].includes(row[name])));

@@ -3,7 +3,9 @@ import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { colonPrefix, type Note, notePlacesText, problemNote } from './note.ts';
 import { type ColourMode, SEVERITY_STYLES, styledText } from './terminal-text.ts';
 
-/** Renders a note in full for a log or a terminal: places, code and message, then the detail and the hint. */
+/**
+ * Renders a note in full as plain text: the affected hosts, the error code and the message, then details and the hint.
+ */
 export function noteInLog(note: Note, colour: ColourMode): string {
   const { severity, step, kind, code, message, detail, hint } = note;
   const label = code ?? (kind === null ? severity : `${kind}:`);

@@ -6,7 +6,7 @@ import { colonPrefix, type Note, notePlacesText, postponedNotes } from './note.t
 export const noteAsListItem = (note: Note): string =>
   [`- ${oneLine(note)}`, ...codeFence(note.detail).map(line => `  ${line}`)].join('\n');
 
-/** Renders a note as one line in a coloured box, without its step and its detail. */
+/** Renders a note as one line of a GitHub alert box (`> …`), without the failed step and the detail lines. */
 export const noteInBox = (note: Note): string => `> ${oneLine({ ...note, step: null })}  `;
 
 function oneLine(note: Note): string {
@@ -32,7 +32,7 @@ export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] 
   ];
 }
 
-/** Returns the box with the changes that a deploy leaves for a later run. Their details follow below it. */
+/** Returns a warning box that lists the changes that a deploy postpones to a later run, followed by their details. */
 export function postponedChangesBox(rank: number, waiting: readonly Problem[] | undefined): PageSection {
   const notes = postponedNotes(waiting);
   if (notes.length === 0) return NO_SECTION;

@@ -14,13 +14,14 @@ import {
 
 const MARKS: Record<DiagnosticSeverity, string> = { error: '✗', warning: '!', notice: '·' };
 
-/** Lines of the screen for the whole detail of a note, and for one line of it. */
+/** The most screen lines that all details of a note may take, and the most that one wrapped detail line may take. */
 const DETAIL_LINES = 6;
 const ONE_DETAIL_LINES = 3;
 
 /**
- * Renders a note for a screen of 80 columns: a mark, the places and the message, then the detail and what to do.
- * @param messageLines a longer message is cut
+ * Renders a note for an 80-column terminal: a severity symbol, the affected hosts and the message, then the details and
+ * what to do.
+ * @param messageLines the most lines that the message may take
  */
 export function noteOnScreen(note: Note, colour: ColourMode, messageLines = Number.POSITIVE_INFINITY): string[] {
   const { severity, code, detail, hint, command } = note;
@@ -38,9 +39,9 @@ export function noteOnScreen(note: Note, colour: ColourMode, messageLines = Numb
 }
 
 /**
- * Keeps as many notes as fit into `room` lines, from the first on. The first one is cut if it does not fit.
- * @param notes the lines of each note
- * @returns also the sentence that counts the notes that were left out, with a space behind it; '' if all fit
+ * Keeps the first notes that fit into `room` lines. The very first note is always kept, and cut if it is too long.
+ * @param notes the rendered lines of each note
+ * @returns the kept lines, and in `omitted` a sentence that counts the other notes and ends with a space; '' if all fit
  */
 export function fitNotes(
   notes: readonly (readonly string[])[],
@@ -51,7 +52,10 @@ export function fitNotes(
   return { lines: shown.flat().slice(0, room), omitted: count === 0 ? '' : `${count} more to know. ` };
 }
 
-/** Shows fewer lines rather than parts of lines: the cause is often at the end of one. */
+/**
+ * Fits a note's detail lines, such as a log excerpt, on the screen. Prefers to wrap a long line and to show fewer
+ * lines, because the cause of an error is often at the end of a line.
+ */
 function detailLines(detail: readonly string[]): string[] {
   const shown: string[][] = [];
   for (const line of shortenProblemDetail(detail)) {

@@ -6,17 +6,17 @@ import type { Deviation, DeviationKind } from '../planner/verify/deviation.ts';
 import { addressRangeText, indexOfAddress, withoutAddress } from './addresses.ts';
 
 /**
- * Something that a person has to know, and what to do about it. Problems, deviations, diagnoses and the like become
- * notes before they are shown; JSON has them in their own shapes. All texts are raw, and each renderer escapes them for
- * its medium.
+ * A message for the user, with advice on what to do. Problems, diagnoses and differences from cluster.yaml are all
+ * converted to notes for display; the JSON report keeps their own types. The texts are not escaped: each renderer
+ * escapes them for its own output format.
  */
 export interface Note {
   readonly severity: DiagnosticSeverity;
   /** The machines, nodes or lines of a file that the note is about. */
   readonly places: readonly string[];
-  /** The step that failed, such as `observe`, or `left for later`. Short forms leave it out. */
+  /** The step that failed, such as `observe`, or `left for later` for a postponed change. Compact renderers omit it. */
   readonly step: string | null;
-  /** The kind of a deviation. The screen leaves it out. */
+  /** For a difference from cluster.yaml, its kind, such as `dead`. The one-screen summary does not show it. */
   readonly kind: DeviationKind | null;
   /** A code that the manual explains, such as `E_NO_LEADER`. */
   readonly code: string | null;
@@ -25,7 +25,7 @@ export interface Note {
   readonly detail: readonly string[];
   /** What to do next; '' if the message says it. */
   readonly hint: string;
-  /** A shell command that fixes it; '' if there is none. Only the screen shows it. */
+  /** A shell command that fixes the problem; '' if there is none. Only `noteOnScreen` shows it. */
   readonly command: string;
 }
 
@@ -51,21 +51,24 @@ export const problemNote = ({ code, host, step, message, hint, detail = [] }: Pr
 export const diagnosisNote = ({ node, code, seen, cause, todo }: Diagnosis): Note =>
   newNote({ severity: 'error', places: [node], code, message: cause, detail: [seen], hint: todo });
 
-/** @param cluster what to call the place of a deviation that is about no single node */
+/**
+ * Converts a difference from cluster.yaml to a note.
+ * @param cluster the label to show instead of a node's name if the difference concerns the whole cluster
+ */
 export const deviationNote = ({ severity, node, kind, expected, found, hint }: Deviation, cluster: string): Note =>
   newNote({ severity, places: [node ?? cluster], kind, message: `expected ${expected}, found ${found}.`, hint });
 
-/** Returns the problems with one note for all machines that have the same. */
+/** Converts problems to notes. Machines with the same problem share one note. */
 export const mergedProblemNotes = (problems: readonly Problem[]): Note[] =>
   mergeNotes(problems.map(problemNote)).map(withoutPlaceNamedInMessage);
 
-/** Returns the changes that a deploy leaves for a later run, with one note for all machines that wait for the same. */
+/** Converts the changes that a deploy postpones to warning notes. Machines with the same reason share one note. */
 export const postponedNotes = (waiting: readonly Problem[] = []): Note[] =>
   mergedProblemNotes(waiting).map(note => ({ ...note, severity: 'warning', step: 'left for later' }));
 
 /**
- * Merges notes that differ only in their place. The first of them gives its texts.
- * @param distinguish returns a further text in which notes must agree
+ * Merges notes that differ only in the machine or node that they are about. The merged note has the first one's texts.
+ * @param distinguish returns an extra key; notes with different keys are not merged
  */
 export function mergeNotes(notes: readonly Note[], distinguish: (note: Note) => string = () => ''): Note[] {
   const groups = groupBy(notes, note =>
@@ -80,18 +83,21 @@ export function mergeNotes(notes: readonly Note[], distinguish: (note: Note) => 
   }));
 }
 
-/** If the message already names the first place, the others move to its end: `… The same on 10.0.0.12–13.` */
+/**
+ * Avoids printing a host twice. If the note's message already names its first host, clears `places` and appends the
+ * other hosts to the message: `… The same on 10.0.0.12–13.`
+ */
 export function withoutPlaceNamedInMessage(note: Note): Note {
   const [first, ...others] = note.places;
   if (first === undefined || indexOfAddress(note.message, first) < 0) return note;
   return { ...note, places: [], message: withOtherHosts(note.message, others) };
 }
 
-/** Returns the places as `10.0.0.11–13`; null if there are none. */
+/** Formats the hosts or nodes that a note is about, such as `10.0.0.11–13`; null if there are none. */
 export const notePlacesText = ({ places }: Note): string | null =>
   places.length === 0 ? null : addressRangeText(places);
 
-/** Returns the message behind its places: `10.0.0.11–13: The disk is full.` */
+/** Returns a note's message, prefixed with the hosts that it is about: `10.0.0.11–13: The disk is full.` */
 export const messageWithPlaces = (note: Note): string => `${colonPrefix(notePlacesText(note))}${note.message}`;
 
 /** Returns the parts that are not null, each with a colon behind it: `10.0.0.11: observe: `. */
@@ -114,7 +120,10 @@ export function mergeSentences(texts: readonly string[], addresses: ReadonlySet<
 const withOtherHosts = (text: string, others: readonly string[]): string =>
   others.length === 0 ? text : `${text} The same on ${addressRangeText(others)}.`;
 
-/** Returns a key that texts share if they differ only in their host. No text without a host has the same key. */
+/**
+ * Returns a grouping key that is equal for texts that differ only in their host. The NUL at its end keeps them apart
+ * from texts that have no host.
+ */
 const keyWithoutHost = (text: string, host: string | null): string =>
   host === null ? text : `${withoutAddress(text, host)}\0`;
 

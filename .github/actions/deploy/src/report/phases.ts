@@ -9,17 +9,20 @@ import { addressCell } from './addresses.ts';
 import { escapeMarkdown, markdownHeader, markdownRow, NO_SECTION, type PageSection } from './markdown.ts';
 import type { PlannedStep, StepOutcome, StepReport, WaveReport } from './run-report.ts';
 
-/** Consecutive waves that do the same to different nodes, shown to people as one. */
+/**
+ * One row of the plan as users see it. It merges consecutive waves (groups of steps that run in parallel) that do the
+ * same thing to different nodes.
+ */
 interface PlanPhase {
-  /** `restart 30 BEs, one at a time`, or the step's own title if there is only one. */
+  /** A summary such as `restart 30 BEs, one at a time`. A phase with a single step has that step's title. */
   readonly title: string;
   readonly hosts: readonly string[];
   readonly reasons: readonly string[];
   /** Titles of the steps. */
   readonly steps: readonly string[];
-  /** The quorum and replicas that remain at the worst moment, one clause each. */
+  /** Phrases that say how many FEs and replicas stay available at the worst moment of the phase. */
   readonly remaining: readonly string[];
-  /** Steps that the phase needs but that people need not decide on: `switch tablet balancing off`. */
+  /** The titles of supporting steps that run before the phase, such as `switch tablet balancing off`. */
   readonly before: readonly string[];
   readonly afterwards: readonly string[];
   /** Expected time on nodes with little data; null if it may take days. */
@@ -28,7 +31,7 @@ interface PlanPhase {
 
 /** Steps that the plan does not show, because they stop no node and occur in every phase. */
 const HIDDEN_ACTIONS: ReadonlySet<StepAction> = new Set(['prepare', 'remember', 'track']);
-/** These steps only support the phase before or after them. */
+/** Actions that get no phase of their own. The plan lists them in small print with a neighbouring phase. */
 const SUPPORTING_ACTIONS: ReadonlySet<StepAction> = new Set(['note', 'hold', 'resume', 'image', 'copy', 'rename']);
 
 interface WaveGroup {
@@ -47,7 +50,7 @@ export function planPhases(all: readonly WaveReport[]): PlanPhase[] {
   let copies = 0;
   for (const wave of all.filter(({ steps }) => !steps.every(({ action }) => HIDDEN_ACTIONS.has(action)))) {
     if (wave.steps.every(({ action }) => SUPPORTING_ACTIONS.has(action))) {
-      // An upgrade switches balancing off again after each FE. Once is enough for the reader.
+      // List each supporting step only once, although an upgrade switches tablet balancing off again after each FE.
       if (!told.has(wave.title)) waiting.push(wave.title);
       told.add(wave.title);
       copies += Math.max(...wave.steps.map(({ action, seconds }) => (action === 'copy' ? seconds : 0)));
@@ -71,7 +74,10 @@ export function planPhases(all: readonly WaveReport[]): PlanPhase[] {
   return groups.map(phaseOf);
 }
 
-/** Returns the key by which waves merge into a phase. It includes the title, so the leader's restart stays separate. */
+/**
+ * Returns a key that is equal for waves that belong in one phase. It includes the wave's title, so that the restart of
+ * the leader FE gets a phase of its own.
+ */
 const phaseKey = ({ title, steps }: WaveReport): string =>
   JSON.stringify([title, [...new Set(steps.map(({ action, service }) => `${action} ${kindOf(service)}`))].sort()]);
 
@@ -84,7 +90,7 @@ function phaseOf({ waves, before, afterwards, copies }: WaveGroup): PlanPhase {
   const seconds = waves.map(wave => Math.max(...wave.steps.map(step => step.seconds)));
   return {
     title: titleOf(waves),
-    // With several waves, the hosts keep the order in which their turn comes.
+    // If the hosts are handled one after another, list them in that order; otherwise sort them by address.
     hosts: waves.length > 1 ? hosts : hosts.toSorted(compareAddresses),
     reasons: [...new Set(steps.map(({ reason }) => reason))],
     steps: steps.map(({ title }) => title),
@@ -119,7 +125,10 @@ const ACTION_VERBS: Partial<Record<StepAction, string>> = {
   command: 'run your command on',
 };
 
-/** Describes the worst wave, and the nodes that are down for other reasons. */
+/**
+ * Returns phrases that say how many FEs and replicas stay available at the worst moment of these waves, and which other
+ * nodes are down at that time.
+ */
 function remainingCapacity(waves: readonly WaveReport[]): string[] {
   const impacts = waves.flatMap(({ impact }) => (impact === null || impact.down.length === 0 ? [] : [impact]));
   const [worst] = impacts.toSorted((a, b) => spareNodes(a) - spareNodes(b));
@@ -133,7 +142,7 @@ function remainingCapacity(waves: readonly WaveReport[]): string[] {
 const spareNodes = ({ quorum, replicas }: WaveImpact): number =>
   Math.min(quorum === null ? 99 : quorum.up - quorum.needed, replicas?.left ?? 99);
 
-/** Returns a step as people read it in a plan. */
+/** Converts a planner step to its form in reports, which has a title and an expected duration. */
 export function plannedStep(step: Pick<Step, 'action' | 'host' | 'service' | 'reason' | 'operations'>): PlannedStep {
   const { action, host, service, reason } = step;
   return { title: stepTitle(step), action, host, service, reason, seconds: expectedSeconds(step) };
@@ -141,7 +150,10 @@ export function plannedStep(step: Pick<Step, 'action' | 'host' | 'service' | 're
 
 const MAX_NAMED_NODES = 4;
 
-/** Returns the nodes that are down during a wave and what remains, one clause each; [] if no node is down. */
+/**
+ * Returns phrases that name the nodes that are down during one wave of parallel steps, and say how many FEs and
+ * replicas stay available; [] if no node is down.
+ */
 export function impactClauses(impact: WaveImpact | null): string[] {
   if (impact === null || impact.down.length === 0) return [];
   const { down, quorum, replicas, next_failure } = impact;
@@ -156,7 +168,7 @@ export function impactClauses(impact: WaveImpact | null): string[] {
   ];
 }
 
-/** Returns what clients notice of a whole plan, one sentence each; [] if they notice nothing. */
+/** Returns one sentence for each effect that the plan has on the cluster's clients; [] if there is none. */
 export const clientEffectSentences = (waves: readonly Pick<WaveReport, 'impact'>[]): string[] => [
   ...new Set(waves.flatMap(({ impact }) => impact?.clients ?? [])),
 ];

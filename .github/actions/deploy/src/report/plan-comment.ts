@@ -28,7 +28,7 @@ import { memberChangesTable } from './row-changes.ts';
 export const planCommentMarker = (cluster: string): string => hiddenMarker('plan', cluster);
 
 export interface PlanCommentContext {
-  /** Compared commits, 40 hex digits each; `commit` is '' for one that is not made yet. */
+  /** The full hash of the commit under review, which is compared with `base`; '' if that commit does not exist yet. */
   readonly commit: string;
   readonly base: string;
   /** Warnings that must come first, for example that generated/ is stale. */
@@ -77,7 +77,7 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
   );
 }
 
-/** Replaces an earlier plan, which is no longer valid, if no new plan can be made. */
+/** Renders the pull request comment that says that planning failed. It replaces the earlier plan, which is outdated. */
 export const failedPlanComment = (cluster: string, problem: Problem, commit: string): string =>
   [
     planCommentMarker(cluster),
@@ -91,7 +91,10 @@ export const failedPlanComment = (cluster: string, problem: Problem, commit: str
     '',
   ].join('\n');
 
-/** Warns of a cluster whose file a pull request removes: its machines run on, and no workflow visits them. */
+/**
+ * Renders the warning for a pull request that deletes a cluster's file: the machines keep running, but no workflow
+ * deploys to them or checks them any more.
+ */
 export const removedClusterComment = (cluster: string, file: string, commit: string): string =>
   [
     planCommentMarker(cluster),
@@ -129,7 +132,9 @@ const CHANGE_LABELS: Record<HostTableRow['change'], string> = {
   maintenance: '🔧&nbsp;in maintenance, not touched',
 };
 
-/** Equal machines share a row, and unchanged ones are only counted. */
+/**
+ * Returns the table of machines that change. Machines with the same changes share a row; unchanged ones are counted.
+ */
 function machinesSection(all: readonly HostTableRow[]): PageSection {
   const touched = all.filter(host => host.change !== 'unchanged');
   const rest = all.length - touched.length;
@@ -190,13 +195,14 @@ function drawingSection(lines: readonly string[] | null, summary: string, otherw
     lines === null
       ? [otherwise, '']
       : [`<details><summary>${summary}</summary>`, '', '```mermaid', ...lines, '```', '', '</details>', ''];
-  // One line, so that the page keeps the whole drawing or nothing: Mermaid cannot render half of it.
+  // Make the drawing a single entry of `body`, so that a page that is too long drops all of it and not a part: Mermaid
+  // cannot render half a drawing.
   return { rank: 6, lines: 'drawing', before: [], body: [before.join('\n')], after: [] };
 }
 
 const escapedAddresses = (hosts: readonly string[]): string => escapeMarkdown(addressRangeText(hosts));
 
-/** Short diffs come first, so that a long one does not take all the space. */
+/** Returns the section with the file diffs. Short diffs come first, so that a long one does not take all the space. */
 const diffsSection = (all: readonly FileChange[]): PageSection => ({
   rank: 7,
   lines: 'diffs',
@@ -219,7 +225,7 @@ function foldedDiff({ path, hosts, diff }: FileChange): string {
 const forCommit = ({ commit }: Pick<PlanCommentContext, 'commit'>): string =>
   `<sub>For commit ${escapeMarkdown(commit.slice(0, 12))}.</sub>`;
 
-/** A newer commit may have another plan, so the comment names its commits at the top. */
+/** Returns the line that names the compared commits. Readers need it, because a newer commit may have another plan. */
 const comparedCommits = ({ commit, base }: PlanCommentContext): string =>
   `<sub>${commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`} with ${escapeMarkdown(base.slice(0, 12) || 'nothing')}.</sub>`;
 

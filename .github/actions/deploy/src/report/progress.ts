@@ -6,9 +6,9 @@ import { durationText } from './verdict.ts';
 export interface ProgressEvent {
   readonly host: string;
   readonly service: string | null;
-  /** `pulling starrocks/be-ubuntu:3.3.18`, `waiting for a heartbeat`. */
+  /** The host's current activity, such as `pulling starrocks/be-ubuntu:3.3.18` or `waiting for a heartbeat`. */
   readonly doing: string;
-  /** Start time in milliseconds, by the same clock as `now` of the screen. */
+  /** When the activity began, in milliseconds on the clock of `ProgressScreen.now`. */
   readonly since: number;
 }
 
@@ -18,15 +18,17 @@ export interface ProgressView {
   tick(): void;
   /** Prints a permanent line above the view. */
   print(line: string): void;
-  /** Hides the view during a question. The result shows it again, with the lines that were printed meanwhile. */
+  /**
+   * Hides the view during a prompt. Returns a function that shows it again and prints the lines held back meanwhile.
+   */
   hide(): () => void;
-  /** Removes the view, so that the terminal looks like a log. */
+  /** Erases the live view from the terminal. Only the lines from `print` remain. */
   done(): void;
 }
 
 export interface ProgressScreen {
   readonly write: (text: string) => void;
-  /** Called for each drawing, because people resize windows. */
+  /** Returns the terminal's size. It is called for each redraw, because the window may have been resized. */
   readonly size: () => { readonly columns: number; readonly rows: number };
   readonly now: () => number;
   readonly colour: ColourMode;
@@ -58,7 +60,7 @@ export function progressFrame(
 export function liveProgress(screen: ProgressScreen): ProgressView {
   const events = new Map<string, ProgressEvent>();
   let drawn = 0;
-  /** Lines to print later; null while the view can be seen. */
+  /** The output that is held back while the view is hidden; null while the view is visible. */
   let kept: string | null = null;
   const clear = () => (drawn === 0 ? '' : `\x1b[${drawn}A\x1b[J`);
   const draw = (above: string) => {
@@ -95,7 +97,9 @@ export function liveProgress(screen: ProgressScreen): ProgressView {
   };
 }
 
-/** Prints one line for each event, which starts with the host. For logs, where no line can be replaced. */
+/**
+ * Returns a progress view for logs, which cannot redraw lines. It prints one line per event, starting with the host.
+ */
 export function plainProgress({ write }: Pick<ProgressScreen, 'write'>): ProgressView {
   const last = new Map<string, string>();
   return {

@@ -38,7 +38,7 @@ function groupRows(all: readonly MemberChange[]): RowGroup[] {
   });
 }
 
-/** `BE 10.0.0.1:9050`, or `BE [fd00::1]:9050` */
+/** Matches the name of an FE or BE, such as `BE 10.0.0.1:9050` or `BE [fd00::1]:9050`: its kind, host and port. */
 const ROW_NAME = /^([FB]E) \[?(.+?)\]?:(\d+)$/;
 
 export function unchangedMembersText({ changes, unchanged }: ExpectedMemberChanges): string {

@@ -37,7 +37,10 @@ export type StepOutcome = 'planned' | 'running' | 'done' | 'failed' | 'not-begun
 export interface HostReport {
   readonly address: string;
   readonly outcome: HostOutcome;
-  /** One clause: why the host failed, which host stopped the run before this one, or what was done; '' for nothing. */
+  /**
+   * A phrase that explains the outcome: the host's error, another host's error that stopped the run, or the actions on
+   * this host. It is '' if there is nothing to explain.
+   */
   readonly why: string;
   /** Services that this run touches. */
   readonly services: readonly string[];
@@ -68,14 +71,16 @@ export interface PlannedStep extends Pick<Step, 'action' | 'host' | 'service' | 
   readonly seconds: number;
 }
 
-/** A wave for the person who approves it. */
+/** A wave (a group of steps that run in parallel) as the plan shows it, with its effect on availability. */
 export interface WaveReport {
   readonly title: string;
   readonly steps: readonly PlannedStep[];
   readonly impact: WaveImpact | null;
 }
 
-/** One run as data. The job summary, the terminal, the annotations and the JSON report all show it. */
+/**
+ * The complete result of one run. The job summary, terminal output, annotations and JSON report are rendered from it.
+ */
 export interface RunReport {
   readonly format: 1;
   readonly mode: Verb;
@@ -94,16 +99,19 @@ export interface RunReport {
   readonly started: string;
   readonly ended: string;
   readonly plan_digest: string | null;
-  /** The approval that permits a deploy of exactly this plan; null if nothing was planned. */
+  /** A token that limits a later deploy to the steps of this plan; null if nothing was planned. */
   readonly approval: Approval | null;
   readonly outcome: RunOutcome;
   /** The plan in one clause: `restarts 3 FEs (qe_max_connection 4096 → 4097)`; absent if there is nothing to do. */
   readonly headline?: string;
-  /** The question before this runs; absent if the verb's own question fits. */
+  /** The confirmation question to ask before the run; absent if the command's default question applies. */
   readonly question?: string;
-  /** `restore`: the existing table beside which a complete copy was restored, such as `sales.orders`. */
+  /**
+   * For `restore`: the name of a table that already existed, such as `sales.orders`. Its backup was restored as a
+   * separate copy, which can be swapped in.
+   */
   readonly beside?: string;
-  /** A backup or a restore has done its steps, but a person still has to finish something. */
+  /** Set if a backup or a restore ran all its steps but left work that the user has to finish by hand. */
   readonly undone?: true;
   /** The StarRocks release before an upgrade or a downgrade; absent if the release does not change. */
   readonly from_version?: string;
@@ -113,11 +121,11 @@ export interface RunReport {
   readonly waves: readonly WaveReport[];
   /** How this plan changes SHOW FRONTENDS and SHOW BACKENDS; null if there is nothing to do. */
   readonly rows: ExpectedMemberChanges | null;
-  /** The expected time of each step; [] once a step has run. */
+  /** The expected start and end of each planned step, for the timeline chart; [] once any step has run. */
   readonly timeline: readonly TimelineBar[];
-  /** The most likely causes of problems; [] if nobody asked or all nodes are healthy. */
+  /** The most likely causes of problems; [] if no diagnosis ran or all nodes are healthy. */
   readonly diagnoses: readonly Diagnosis[];
-  /** In the order of cluster.yaml. */
+  /** The outcome for each host, in the order of cluster.yaml. */
   readonly hosts: readonly HostReport[];
   readonly steps: readonly StepReport[];
   /** After a run for some hosts or one service: other hosts that a full deploy would still change. */
@@ -139,9 +147,9 @@ export interface RunReport {
   readonly compute_nodes?: readonly Readonly<Record<string, string>>[];
   /** Prometheus, Alertmanager and Grafana, with URL and state; absent if cluster.yaml declares none. */
   readonly tools?: readonly Readonly<Record<string, string>>[];
-  /** Where clients connect; absent if cluster.yaml declares no such place. */
+  /** Table rows for the proxies through which clients connect; absent if cluster.yaml declares none. */
   readonly proxies?: readonly Readonly<Record<string, string>>[];
-  /** The result of `logs`; [] in all other modes. */
+  /** The logs that the `logs` command fetched; [] for all other commands. */
   readonly logs: readonly FetchedLog[];
   /** What clients noticed during the run; absent unless it stopped or started a node of a cluster that had a leader. */
   readonly interruption?: ClientInterruption;
@@ -149,13 +157,15 @@ export interface RunReport {
   readonly counters: Readonly<Record<string, number>>;
   /** The next task for a person, in one or two sentences; absent if there is none. */
   readonly todo?: string;
-  /** Absent if the run changed nothing. */
+  /** The audit record of this run; absent if the run changed nothing. */
   readonly record?: AuditRecord;
 }
 
 type Rows = readonly Readonly<Record<string, string>>[];
 
-/** The permanent record of a run that changed something, on the machines and in the artifact. */
+/**
+ * The permanent record of a run that changed the cluster. It is stored on the machines and in the workflow's artifact.
+ */
 export interface AuditRecord {
   readonly format: 1;
   readonly cluster: string;

@@ -32,22 +32,22 @@ import {
 } from './terminal-text.ts';
 import { isFailedOutcome, runVerdict } from './verdict.ts';
 
-/** Lines of the smallest terminal, without those that a question and the next prompt take. */
+/** The lines that a report may take on a 24-line terminal. The rest is for a question and the next shell prompt. */
 const SCREEN_LINES = 21;
 const MAX_PHASES = 6;
 
 interface ScreenContent {
   readonly answer: string;
-  /** [] once a step has run. */
+  /** The planned steps to list, grouped in waves; [] once any step has run. */
   readonly waves: readonly WaveReport[];
   readonly machines: readonly MachineState[];
-  /** The most important first: the last ones may not fit. */
+  /** The errors, warnings and notices to show, the most important first, because the last ones may not fit. */
   readonly notes: readonly Note[];
   /** The last line, which says where to find what the screen leaves out. */
   readonly more: string;
 }
 
-/** Returns a run on one screen of 80 × 24: the answer, what a person has to know, and where to read more. */
+/** Renders a run's report for an 80 × 24 terminal: the result, the most important notes, and how to see the rest. */
 export function runScreen(report: RunReport, colour: ColourMode): string {
   const { waves, steps, machines = [] } = report;
   const hasRun = steps.some(({ started }) => started !== null);
@@ -65,7 +65,7 @@ export function runScreen(report: RunReport, colour: ColourMode): string {
   );
 }
 
-/** Returns the review of a change on one screen. A review asks no machine. */
+/** Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal. */
 export function reviewScreen({ cluster, headline, ...review }: Review, colour: ColourMode): string {
   const waves = review.waves.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) }));
   const notes = [
@@ -80,7 +80,7 @@ export function reviewScreen({ cluster, headline, ...review }: Review, colour: C
 
 const effectNotes = (waves: readonly WaveReport[]): Note[] => {
   const failures = [...new Set(waves.flatMap(({ impact }) => impact?.next_failure ?? []))];
-  // The sentence of one wave may be a part of another wave's sentence. Only the longer one stays.
+  // Drop a warning whose text is contained in another, longer warning.
   const isPart = (text: string) => (other: string) =>
     other !== text && other.toLowerCase().includes(text.toLowerCase().replace(/\.$/, ''));
   return [...failures.filter(text => !failures.some(isPart(text))), ...clientEffectSentences(waves)].map(warningNote);
@@ -106,11 +106,11 @@ const UNCOMMITTED = 'This change is in no commit: the next deploy from main take
 
 function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   const { diagnoses, findings, headline, waiting = [], machines } = report;
-  // Nodes share a note only if the same was seen of them.
+  // Merge the diagnoses of several nodes only if their evidence (`detail`) is the same, apart from numbers.
   const causes = mergeNotes(mostLikelyCauses(diagnoses).map(briefCause), ({ detail }) => withoutNumbers(detail.join()));
   const diagnosed = new Set(causes.flatMap(({ places }) => places));
   const isDiagnosed = (host: string | null): boolean => host !== null && diagnosed.has(host);
-  // A lost majority, or the stop of all FEs, already explains why no FE leads.
+  // If the FEs lost their quorum or were all stopped, that diagnosis explains the missing leader, so it needs no note.
   const isStopped =
     diagnoses.some(({ code }) => code === 'D_STOPPED') &&
     machines?.every(({ fe }) => fe === null || fe === 'down') === true;
@@ -141,7 +141,7 @@ function renderScreen(
   colour: ColourMode,
 ): string {
   const paint = (one: TextStyle, text: string) => styledText(colour, one, text);
-  // Each part is cut, so that it cannot push the next ones off the screen.
+  // Limit the lines of the result, the plan and the machine table, so that none pushes the rest off the screen.
   const fixed = [
     firstLines(4, wrapText(`${answer}${durationSentence(waves)}`, 0)).map(line => paint(style, line)),
     firstLines(MAX_PHASES + 2, phaseLines(waves)),
@@ -179,7 +179,10 @@ function durationSentence(waves: readonly WaveReport[]): string {
   return ` Takes about ${roughDuration(Math.ceil(sum / 10) * 10)}.`;
 }
 
-/** Returns the question before a run changes anything, which names its danger. */
+/**
+ * Returns the confirmation question that is asked before a run changes anything. It warns of an outage, or of an
+ * upgrade that cannot be undone.
+ */
 export function confirmationQuestion(report: RunReport): string {
   const { mode, cluster, version, from_version: from } = report;
   const question = report.question ?? VERBS[mode].question ?? 'Go on?';

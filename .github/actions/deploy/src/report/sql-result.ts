@@ -8,7 +8,9 @@ type Row = readonly (string | null)[];
 /** A column that is too wide keeps at least this many characters. */
 const MIN_COLUMN_WIDTH = 16;
 
-/** A result that is printed in parts. */
+/**
+ * The layout of a query result that is printed in batches: a header, a formatter for each batch of rows, and a footer.
+ */
 export interface ResultTable {
   readonly head: string;
   readonly rows: (rows: readonly Row[]) => string;
@@ -56,7 +58,7 @@ function framedTable(names: readonly string[], natural: readonly number[], room:
   };
 }
 
-/** Each column gets a line, and texts keep their own lines, as the mysql client shows a row after \G. */
+/** Returns the layout of the mysql client's \G: one line per column. Values keep their own line breaks. */
 export function verticalTable(names: readonly string[]): ResultTable {
   const labels = names.map(escapeControlCharacters);
   const columns = Math.max(...labels.map(textWidth));
@@ -76,7 +78,7 @@ export function verticalTable(names: readonly string[]): ResultTable {
   return { head: '', rows: rows => rows.map(one).join(''), foot: '' };
 }
 
-/** A single wide column, such as the result of EXPLAIN, is easier to read without a frame. */
+/** Returns a layout without borders, for a result with a single wide column, such as that of EXPLAIN. */
 const plainTable = (names: readonly string[]): ResultTable => ({
   head: `${names.map(escapeControlCharacters).join('')}\n`,
   rows: rows => rows.map(([value]) => `${(value ?? 'NULL').split('\n').map(escapeOutputLine).join('\n')}\n`).join(''),
@@ -147,7 +149,7 @@ export const tabSeparatedLine = (row: Row): string =>
     )
     .join('\t')}\n`;
 
-/** Numbers repeated column names, which would overwrite each other in JSON. */
+/** Appends `_2`, `_3` and so on to repeated column names, which would otherwise overwrite each other in JSON. */
 function uniqueNames(names: readonly string[]): string[] {
   const unique = new Set<string>();
   for (const name of names) {
@@ -158,7 +160,7 @@ function uniqueNames(names: readonly string[]): string[] {
   return [...unique];
 }
 
-/** Returns a function that makes an object of a row, as JSON without characters that would act on a terminal. */
+/** Returns a function that formats a row as a JSON object, with terminal control characters escaped. */
 export function jsonRowFormatter(columns: readonly string[]): (row: Row) => string {
   const names = uniqueNames(columns);
   return row =>

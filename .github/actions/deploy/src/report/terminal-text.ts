@@ -14,10 +14,11 @@ export const SEVERITY_STYLES: Record<DiagnosticSeverity, TextStyle> = {
 };
 
 export const styledText = (colour: ColourMode, style: TextStyle, text: string): string =>
-  // Without this option, newer Node checks the process's own stdout, even if the text goes elsewhere.
+  // Without `validateStream: false`, newer Node versions colour the text only if stdout is a terminal, even if the text
+  // is written elsewhere.
   colour === 'always' && text !== '' ? styleText(style, text, { validateStream: false }) : text;
 
-/** East Asian wide characters and most pictures take two columns on a terminal. */
+/** Matches the characters that take two columns on a terminal: East Asian wide characters and most emoji. */
 const WIDE_CHARACTER =
   /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1faff}\u{20000}-\u{3fffd}]/u;
 
@@ -69,10 +70,15 @@ export const tableBorder = (widths: readonly number[]): string =>
 export const tableLine = (cells: readonly string[], widths: readonly number[]): string =>
   `|${widths.map((columns, at) => ` ${padToWidth(cells[at] ?? '', columns)} `).join('|')}|`;
 
-/** Width of the page: it looks the same in every terminal, mail and chat. */
+/**
+ * The column at which text is wrapped. It is fixed, so that output looks the same in every terminal, email and chat.
+ */
 export const PAGE_WIDTH = 80;
 
-/** Wraps a text behind a prefix without colour, such as `  1. `. The following lines are indented as far. */
+/**
+ * Wraps a text with a hanging indent: the first line starts with `prefix`, such as `1. `, and the others are indented
+ * by its width. The prefix must not contain colour codes.
+ */
 export function wrapBehindPrefix(prefix: string, text: string): string[] {
   const [first = '', ...rest] = wrapText(text, textWidth(prefix));
   return [`${prefix}${first.trimStart()}`, ...rest];

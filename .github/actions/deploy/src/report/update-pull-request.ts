@@ -11,7 +11,7 @@ export interface UpdateDetails {
   readonly checked: string;
   /** One patch for each workflow that a person has to change. */
   readonly patches: readonly string[];
-  /** One for each cluster of the repository. */
+  /** For each cluster of the repository, what a deploy with the new release would do. */
   readonly reviews: readonly Review[];
   readonly base: string;
 }

@@ -23,10 +23,10 @@ export const hostOutcomeText = (outcome: HostOutcome): string => HOST_OUTCOME_TE
 export const wouldDeployPartly = ({ outcome, hosts }: Pick<RunReport, 'outcome' | 'hosts'>): boolean =>
   outcome === 'refused' && hosts.some(host => host.outcome === 'planned');
 
-/** Whether a problem says that a machine does not answer, which does not keep a run from the others. */
+/** Whether the problem is that a machine did not answer. Such a problem does not stop the run on other machines. */
 export const isUnreachedHostProblem = ({ step }: Problem): boolean => step === 'connect' || step === 'observe';
 
-/** Whether a plan only lacks machines that do not answer: a deploy changes all others. */
+/** Whether the only problems of a plan are unreachable machines, so that a deploy would still change all the others. */
 const lacksOnlyUnreachedHosts = ({ steps, problems }: RunReport): boolean =>
   steps.length > 0 &&
   steps.every(({ outcome }) => outcome === 'planned') &&
@@ -54,7 +54,7 @@ export const hasChanges = (report: RunReport): boolean => {
 
 export const isFailedOutcome = (outcome: RunOutcome): boolean => outcome === 'failed' || outcome === 'refused';
 
-/** Returns the run in one sentence, with which every page about it begins. */
+/** Returns the one-sentence result of a run, which is the headline of its reports. */
 export function runVerdict(report: RunReport): string {
   const { cluster, outcome, mode, headline } = report;
   const others = othersDiffer(report);
@@ -87,7 +87,7 @@ export function runVerdict(report: RunReport): string {
       return `${cluster} was not checked: another run is changing it.`;
     case 'refused':
     case 'failed':
-      // The notes about each machine say why its nodes do not run.
+      // If a read-only command finds nodes down, only count them here. Other parts of the report give the reasons.
       return VERBS[mode].kind === 'observe' && !nodes.allRun
         ? `${cluster}: ${noLeaderText(report)}${nodes.text}`
         : `${failureTitle(report)}: ${firstReason(report, failureTitle(report))}`;
@@ -99,7 +99,7 @@ function noLeaderText({ frontends, machines = [] }: RunReport): string {
   return isLeaderUnknown(machines.map(({ fe }) => fe)) ? 'it is not known whether an FE leads. ' : 'no FE leads. ';
 }
 
-/** Returns `analytics: deploy failed on 10.88.0.12`, without the reason. */
+/** Returns the title of a failed run without the reason, such as `analytics: deploy failed on 10.88.0.12`. */
 export function failureTitle(report: RunReport): string {
   const { cluster, mode, outcome, problems, findings, headline } = report;
   const host = problems[0]?.host ?? findings.find(({ severity }) => severity === 'error')?.node ?? null;
@@ -110,7 +110,7 @@ export function failureTitle(report: RunReport): string {
   return `${cluster}: ${mode} failed${host === null ? '' : ` on ${host}`}`;
 }
 
-/** Says `all 3 FEs and 3 BEs run.` or `2 of 3 FEs and 3 of 3 BEs run.` */
+/** Counts the running nodes, in a text such as `all 3 FEs and 3 BEs run.` or `2 of 3 FEs and 3 of 3 BEs run.` */
 function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunReport) {
   const rows = (kind: string, all: RunReport['frontends']) => ({
     kind,
@@ -138,7 +138,7 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
     machines
       ?.filter(one => one.fe === state || nodeCounts(one).some(({ silent }) => silent === state))
       .map(({ address }) => address) ?? [];
-  // Nodes in an unknown state may be running, so the count is of those that answer.
+  // If some nodes are in an unknown state, say "answer" instead of "run", because those nodes may be running too.
   const verb = having('unknown').length > 0 ? 'answer' : 'run';
   const slow = having('slow').length > 0 ? ` Slow to answer: ${addressRangeText(having('slow'))}.` : '';
   return { allRun: isWhole && slow === '', text: `${isWhole ? 'all ' : ''}${all} ${verb}${where}.${slow}` };
@@ -149,9 +149,9 @@ const runsFrontend = ({ fe }: MachineState): boolean => fe !== null && fe !== 'd
 const isDown = (machine: MachineState): boolean =>
   !runsFrontend(machine) && nodeCounts(machine).every(({ alive }) => alive === 0);
 
-/** After an observation: says how much a deploy would do. */
+/** Returns the sentence in which a read-only command, such as `status`, says how many changes are not deployed yet. */
 function notDeployed(report: RunReport): string {
-  // Count the approval's steps, or all steps if it has none: it omits supporting steps, which may be all that is left.
+  // Count the steps that need approval, which excludes supporting steps. If only supporting steps remain, count those.
   const count = report.approval?.steps.length || report.steps.length;
   if (count === 0) return postponedText(report).trimStart();
   return `${plural(count, 'change is', 'changes are')} not deployed: npm run plan`;
@@ -165,7 +165,10 @@ function postponedText({ waiting = [] }: RunReport): string {
   return ` ${count} left for later: ${first.message}`;
 }
 
-/** After a run for some hosts: says which others still differ; '' if none do. */
+/**
+ * For a run that was limited to some hosts, returns a sentence that names the other hosts that still differ from
+ * cluster.yaml; '' if there are none.
+ */
 function othersDiffer({ elsewhere = [] }: RunReport): string {
   if (elsewhere.length === 0) return '';
   return `Not yet as declared: ${abbreviateList(elsewhere, MAX_NAMED_HOSTS)}. A deploy without --hosts and --service changes them.`;
@@ -174,7 +177,8 @@ function othersDiffer({ elsewhere = [] }: RunReport): string {
 const MAX_NAMED_HOSTS = 5;
 
 /**
- * Returns the verdict of a mode that does one task and does not check the rest of the cluster; null for other modes.
+ * Returns the one-sentence result of a single-task command, such as `logs` or `unlock`, which does not check the rest
+ * of the cluster. Returns null for other commands, and for a failed run.
  */
 function handVerdict({
   cluster,
@@ -219,7 +223,10 @@ export function hostCountsText({ hosts }: Pick<RunReport, 'hosts'>): string {
   return outcomes.map(one => `${hosts.filter(host => host.outcome === one).length} ${hostOutcomeText(one)}`).join(', ');
 }
 
-/** @param title may name the machine already */
+/**
+ * Returns the first problem, diagnosis or error of a report as a sentence, prefixed with the machine that it is about.
+ * @param title the text that is printed before the sentence; the prefix is left out if either already names the machine
+ */
 function firstReason({ problems, diagnoses, findings }: RunReport, title = ''): string {
   const at = (where: string | null, text: string): string =>
     where === null || indexOfAddress(`${title} ${text}`, where) >= 0 ? text : `${where}: ${text}`;

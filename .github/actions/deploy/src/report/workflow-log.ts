@@ -45,7 +45,8 @@ export const limitAnnotations = (all: readonly Annotation[]): Annotation[] =>
 function noteAsAnnotation(note: Note): Annotation {
   const { severity, step, kind, code, message, detail, hint } = note;
   const title = [code, kind, notePlacesText(note), step].filter(part => part !== null).join(', ');
-  // The message of a deviation is written to follow its kind, which is in the title here.
+  // The message of a note with a `kind` starts in lower case, because it normally follows that kind. Here the kind is
+  // in the title, so capitalize the message.
   const sentence = kind === null ? message : capitalize(message);
   return {
     level: severity,

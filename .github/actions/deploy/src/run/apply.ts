@@ -20,8 +20,8 @@ interface Applied extends ConvergeResult {
 }
 
 /**
- * Changes the cluster until it is as declared, while simulated clients probe it.
- * @param world as observed under the lock
+ * Changes the cluster until it matches cluster.yaml. Meanwhile, test clients measure any interruption of service.
+ * @param world the state of the cluster, observed after the machines were locked
  */
 export async function applyPlan(
   options: RunOptions,

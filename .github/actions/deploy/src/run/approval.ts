@@ -4,8 +4,8 @@ import type { Approval, ApprovedStep } from '../planner/plan/approval.ts';
 import { stepTitle } from '../planner/world/step.ts';
 
 /**
- * Packs an approval into one word, for the output `approval` of a plan. As an input it becomes an environment variable,
- * which Linux limits to 128 KiB; plain JSON exceeds that with 900 services.
+ * Compresses the approved steps of a plan to base64, for the Action's output `approval`. The deploy job receives it in
+ * an environment variable, which Linux limits to 128 KiB; plain JSON exceeds that with 900 services.
  */
 export const encodeApproval = (approval: Approval): string =>
   deflateRawSync(JSON.stringify(approval), { level: 9 }).toString('base64');

@@ -9,7 +9,10 @@ import { requestedHosts } from './chosen-hosts.ts';
 import { type ClusterMachines, clusterMachinesLimitedTo } from './fleet.ts';
 import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
 
-/** Returns the report that remains if the runner kills this run before it ends. */
+/**
+ * Returns a report that says that the run was killed. It is saved before the first step, so that a report exists even
+ * if GitHub's runner kills the run.
+ */
 export function killedRunReport(report: RunReport, { provenance }: RunOptions, world: World): RunReport {
   const cutOff = makeProblem({
     code: 'E_CUT_OFF',
@@ -21,8 +24,9 @@ export function killedRunReport(report: RunReport, { provenance }: RunOptions, w
 }
 
 /**
- * Writes the audit record (who changed what, when and why) on each machine that the run touched. If one of these is
- * leaving or busy, every locked machine gets the record too. Does nothing if the run changed nothing.
+ * Writes the audit record (who changed what, when and why) on each machine that the run touched. If one of them is
+ * leaving the cluster or still runs a step, writes it on every locked machine too. Does nothing if the run changed
+ * nothing.
  */
 export async function recordRun(
   { desired: { cluster }, provenance, secrets, signal }: RunOptions,
@@ -34,7 +38,7 @@ export async function recordRun(
   const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
   if (freed.length === 0 && begun.length === 0) return {};
   const record = redactData(auditRecord(report(), provenance.repository, state.before), secrets);
-  // Writing a record needs the machine's lock, so take the locks that this run has just freed.
+  // Writing a record needs the machine's lock, so lock the machines whose stale locks `unlock` has just freed.
   const locking = freed.map(host => nullOnDeployError(machines.open(host).then(session => session.lock())));
   await GracePeriod.of(signal).within(GRACE_MS.record, Promise.all(locking));
   const stays = (address: string | null): boolean =>
@@ -50,8 +54,8 @@ export async function recordRun(
 }
 
 /**
- * Writes the record on these locked machines.
- * @returns a note about those on which that failed; [] if there are none
+ * Writes an audit record on the machines in `keepers`, which must be locked.
+ * @returns a warning that names the machines on which the write failed; [] if there are none
  */
 export async function writeAuditRecord(
   machines: ClusterMachines,
@@ -65,7 +69,7 @@ export async function writeAuditRecord(
 }
 
 export interface RunHistory {
-  /** Newest first, each run once. */
+  /** The audit records, newest first. Each run appears once, with the hosts that store its record. */
   readonly runs: readonly (AuditRecord & { readonly hosts: readonly string[] })[];
   /** Why machines could not be asked, by address. */
   readonly unreached: ReadonlyMap<string, DeployError>;
@@ -95,7 +99,7 @@ export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   return { runs: newestFirst, unreached: machines.unreached };
 }
 
-/** Skips a record that this program did not write. */
+/** Parses one audit record. Returns [] for text that is not a record of this program. */
 function parseRecord(text: string): AuditRecord[] {
   try {
     const record = JSON.parse(text);

@@ -6,10 +6,13 @@ import { findRemovedHosts } from '../remote/repository/removed-hosts.ts';
 import { execOnce } from '../remote/ssh/connection-pool.ts';
 import type { RunOptions } from './run-state.ts';
 
-/** A phrase in a run's record about a removed machine that the run could not reach. observe.sh searches for it. */
+/**
+ * The phrase by which an audit record notes that a machine was removed from the cluster while it was unreachable.
+ * observe.sh searches the records for this exact text.
+ */
 export const REMOVED_WHILE_UNREACHED_PHRASE = 'leaves the cluster unseen';
 
-/** Most of these machines are gone for good, so a run waits only briefly for them. */
+/** The timeout for contacting a machine that was removed while unreachable. It is short, as most never come back. */
 const LIMIT_MS = 4000;
 const LIST_CONTAINERS = "docker ps -a --no-trunc --format '{{json .}}'";
 

@@ -48,14 +48,14 @@ export class GracePeriod {
 
 /** How many milliseconds after a cancellation each part of a run must end. Each leaves time for the later parts. */
 export const GRACE_MS = {
-  /** An operation that runs on a machine, or a statement. */
+  /** The deadline for an operation on a machine, or a SQL statement, that is already running. */
   operation: 3000,
-  /** One more read of the cluster's rows. */
+  /** The deadline for a last read of SHOW FRONTENDS and SHOW BACKENDS. */
   observe: 4000,
-  /** The whole run except its record. */
+  /** The deadline for the whole run, except for writing its audit record. */
   run: 4500,
   record: 5500,
-  /** Releasing the locks and closing the connections. */
+  /** The deadline for releasing the locks and closing the connections. */
   close: 6000,
 } as const;
 

@@ -3,7 +3,7 @@ import { DeployError } from '../base/error.ts';
 import { selectsHost } from '../planner/world/cluster-view.ts';
 import type { RunOptions } from './run-state.ts';
 
-/** @param wanted addresses, or [] for all. @throws DeployError E_UNKNOWN_HOST */
+/** Returns the hosts of cluster.yaml with the `wanted` addresses, or all for []. @throws DeployError E_UNKNOWN_HOST */
 export function chosenHosts({ hosts }: Pick<ClusterJson, 'hosts'>, wanted: readonly string[]): readonly CompiledHost[] {
   const addresses = hosts.map(({ address }) => address);
   checkAddressesKnown(addresses, wanted, 'in cluster.yaml');
@@ -30,7 +30,11 @@ export function rejectHostSelection(
   throw new DeployError({ code: 'E_INPUT', message: why, hint: 'Choose no hosts and no service.' });
 }
 
-/** @param where such as `in cluster.yaml`. @throws DeployError E_UNKNOWN_HOST */
+/**
+ * Throws if a `wanted` address is not among the `known` ones.
+ * @param where completes the message "… is not", such as `in cluster.yaml`
+ * @throws DeployError E_UNKNOWN_HOST
+ */
 export function checkAddressesKnown(known: readonly string[], wanted: readonly string[], where: string): void {
   const unknown = wanted.filter(address => !known.includes(address));
   if (unknown.length === 0) return;

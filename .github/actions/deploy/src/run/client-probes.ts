@@ -23,7 +23,7 @@ import type { Fleet } from './contract.ts';
 interface ProbesOptions extends ClientAccess {
   /** Address of the FE that leads now. */
   readonly leader: string;
-  /** A new client tries them in this order. */
+  /** The proxies in front of the FEs, in the order in which a simulated client tries them. */
   readonly proxies: readonly ClientEndpoint[];
 }
 
@@ -33,7 +33,9 @@ interface ProbesOptions extends ClientAccess {
 const PROBE_INTERVAL_MS = 250;
 const LEAST_PAUSE_MS = 10;
 const ANSWER_MS = 3000;
-/** How often a new client connects through a proxy. FEs log each one. */
+/**
+ * The interval between test connections through a proxy. It is longer than that of the probes: FEs log each connection.
+ */
 const CONNECT_MS = 500;
 
 /**
@@ -58,7 +60,9 @@ export class ClientProbes {
     this.#reader = new ClientSession(options, fe => this.isAway(fe));
   }
 
-  /** Wraps the fleet, so that the probes see which FEs are stopped on purpose and which FE leads. */
+  /**
+   * Returns a wrapper of `fleet` that tells the probes which FE is the leader, and which FEs the run stops on purpose.
+   */
   watch(fleet: Fleet): Fleet {
     return {
       get locked() {
@@ -81,8 +85,8 @@ export class ClientProbes {
   }
 
   /**
-   * Sends a client's statement once, and counts it if the probes have started.
-   * @returns why it failed; null if it succeeded
+   * Calls `send` to run one test statement. If measuring has started, records the statement's duration and result.
+   * @returns the error message; null if the statement succeeded
    */
   async measure(kind: ProbeStatementKind, send: () => Promise<unknown>): Promise<string | null> {
     const ends = this.#meter?.beginStatement(kind, performance.now());
@@ -91,7 +95,9 @@ export class ClientProbes {
     return error;
   }
 
-  /** Ends the probes. @returns what they have found; null if this run stopped and started no node */
+  /**
+   * Stops the probes, and returns the interruptions that they measured; null if the run stopped and started no node.
+   */
   end(): ClientInterruption | null {
     for (const timer of this.#timers) clearInterval(timer);
     this.#result ??= this.#meter?.result(performance.now()) ?? null;
@@ -145,7 +151,7 @@ export class ClientProbes {
   }
 
   async #ask(client: ProbeClient, meter: InterruptionMeter): Promise<void> {
-    // An FE that stops waits until its clients are gone, so a probe must not connect again.
+    // Skip a busy client. Also do not reconnect to a stopping FE, because it waits for all clients to disconnect.
     if (client.isBusy || (meter.isStopping(client.fe) && !client.isConnected)) return;
     const begin = performance.now();
     const isAnswered = await client.ask();
@@ -174,7 +180,7 @@ async function isServed({ proxies, user, password }: ProbesOptions): Promise<boo
   return false;
 }
 
-/** Repeats one question to one FE over the same connection, and logs in again after a failure. */
+/** Sends the same test query to one FE again and again over one connection, and logs in again after a failure. */
 class ProbeClient {
   readonly kind: ProbeKind;
   readonly fe: string;

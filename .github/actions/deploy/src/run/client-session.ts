@@ -17,8 +17,8 @@ export type IsFeStopped = (fe: string) => boolean;
 export const STATEMENT_INTERVAL_MS = 1000;
 
 /**
- * The timeout of a simulated client's statement. It outlasts the 44 s that a statement can hang on a silent BE, because
- * an FE whose client disconnects earlier has been seen to accept no other client for 40 s.
+ * The timeout of a simulated client's statement. A statement can hang for 44 s on a BE that does not answer, and the
+ * timeout must be longer: an FE whose client disconnected earlier has been seen to accept no other client for 40 s.
  */
 export const STATEMENT_LIMIT_MS = 60_000;
 
@@ -54,7 +54,10 @@ export class FrontendFailover {
   }
 }
 
-/** Acts like a pooled connection: if the FE closes it between two statements, it reconnects without an error. */
+/**
+ * The SQL session of a simulated client. Like a connection pool, it reconnects without an error if the FE closes the
+ * connection between two statements.
+ */
 export class ClientSession {
   readonly #access: ClientAccess;
   readonly #choice: FrontendFailover;
@@ -62,7 +65,7 @@ export class ClientSession {
     logIn: () => this.#choice.open(fe => this.#logIn(fe)),
     disconnectsAfter: () => true,
   });
-  /** Kept so that `close` can also end a login that hangs. */
+  /** The current connection's stream. It is stored so that `close` can also abort a login that hangs. */
   #stream: Duplex | null = null;
   #isOver = false;
 
@@ -71,7 +74,7 @@ export class ClientSession {
     this.#choice = new FrontendFailover(access.frontends, isAway);
   }
 
-  /** Never repeats `work`. After a failure, the next call goes to another FE. */
+  /** Runs `work` on the connection once, without retries. After a failure, the next call connects to another FE. */
   ask<T>(work: (sql: SqlConnection) => Promise<T>): Promise<T> {
     if (this.#stream?.readable !== true) this.#session.disconnect();
     return this.#session.once(work);

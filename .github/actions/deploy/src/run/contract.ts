@@ -9,16 +9,16 @@ import type { World } from '../planner/world/world.ts';
 /** The machines and nodes to observe again. SHOW FRONTENDS and SHOW BACKENDS are always read. */
 export interface ObservationScope {
   readonly machines: 'all' | readonly string[];
-  /** Hosts whose nodes are asked whether they answer. */
+  /** The hosts whose FEs and BEs are probed directly, to see whether they respond. */
   readonly answers: 'all' | readonly string[];
 }
 
-/** The machines and the cluster, as `converge` needs them. */
+/** The interface through which the deploy loop (`converge`) observes the machines and runs operations on them. */
 export interface Fleet {
   observe(before: World, what: ObservationScope): Promise<World>;
   /**
-   * Runs one operation.
-   * @param then `observe` also observes the machine in the same round trip, after a step's last operation
+   * Runs one operation on a machine, or one SQL statement.
+   * @param then pass `observe` for a step's last operation, to read the machine's new state in the same round trip
    * @param told receives the progress of a long operation, such as `41 % of 120 GB`
    * @throws DeployError
    */
@@ -29,7 +29,7 @@ export interface Fleet {
   readonly locked: ReadonlySet<string>;
 }
 
-/** `running`: the run was cancelled, but the machine still carries out the step. */
+/** How a step ended. `running` means that the run was cancelled while the machine was still carrying out the step. */
 export type StepRecordOutcome = 'done' | 'failed' | 'not-begun' | 'running';
 
 export interface StepRecord {
@@ -49,12 +49,15 @@ export type ProgressCallback = (event: {
 }) => void;
 
 export interface RunPolicy {
-  /** null allows every step that is necessary. */
+  /** The steps that the user has approved; null allows every step that is necessary. */
   readonly approved: Approval | null;
   readonly onProgress: ProgressCallback;
   /** After an abort, no step begins, and the run waits for running operations only as long as `GRACE_MS` allows. */
   readonly signal: AbortSignal;
-  /** Waits for work that these steps would disturb. Returns whether it has waited, or why the steps may not begin. */
+  /**
+   * Called before steps start, to wait for StarRocks work that they would disturb, such as running loads. Returns
+   * whether it has waited, or a problem if the steps must not start.
+   */
   readonly awaits?: (steps: readonly Step[], v: ClusterView) => Promise<boolean | Problem>;
   /** Adds details about unhealthy tablets to progress messages and problems. */
   readonly tablets?: {

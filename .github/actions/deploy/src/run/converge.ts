@@ -33,8 +33,8 @@ const POLL_MS = 200;
 const DAYS_POLL_MS = 1000;
 
 /**
- * Observes, asks the planner for the next steps, runs them, and repeats this until the planner says done. Remembers
- * only what no observation shows, such as the start time of a node before this run restarted it.
+ * The deploy loop: observes the cluster, asks the planner for the next steps, and runs them, until the planner is done.
+ * Between rounds, it keeps only facts that cannot be observed later, such as a node's start time before its restart.
  */
 export async function converge(
   desired: ClusterJson,
@@ -50,7 +50,10 @@ export async function converge(
   }
 }
 
-/** Each method carries out one decision of the planner. It returns null if another round is to follow. */
+/**
+ * Runs the rounds of the deploy loop. A round carries out one decision of the planner, and returns the final result, or
+ * null if another round must follow.
+ */
 class Rounds {
   readonly #desired: ClusterJson;
   readonly #fleet: Fleet;
@@ -68,7 +71,7 @@ class Rounds {
   #world: World;
   /** Whether the last observation covered everything. No step may start from a partial one. */
   #fresh = true;
-  /** Whether the silent machines were asked once more since the last wave. */
+  /** Whether the machines that stopped answering have already been retried since the last steps ran. */
   #askedAgain = false;
 
   constructor(desired: ClusterJson, fleet: Fleet, start: World, request: RunRequest, policy: RunPolicy) {
@@ -107,8 +110,8 @@ class Rounds {
 
   async #wait(decision: Wait, v: ClusterView): Promise<ConvergeResult | null> {
     const { onProgress, signal } = this.#policy;
-    // Describe unhealthy tablets only if the wait names no host. While a BE is down, all its tablets are unhealthy
-    // anyway.
+    // Report details of unhealthy tablets only in a wait for the cluster as a whole. In a wait for a BE that is down,
+    // all its tablets are unhealthy, so the details would say nothing.
     const tablets =
       decision.tablets_left !== undefined && decision.hosts.length === 0 && !signal.aborted
         ? this.#policy.tablets
@@ -139,7 +142,10 @@ class Rounds {
     return null;
   }
 
-  /** Observes the machines of draining BEs before ending: they record how long each drain has lasted. */
+  /**
+   * Ends a run while BEs are still being decommissioned. Observes their machines once more first, because these record
+   * how long each decommission has lasted.
+   */
   async #endedDraining({ waiting = [] }: Wait, v: ClusterView): Promise<ConvergeResult> {
     const draining = allBackends(v).filter(({ row }) => row?.system_decommissioned === true);
     await this.#look({ machines: [...new Set(draining.map(({ host }) => host.address))], answers: [] });
@@ -171,7 +177,9 @@ class Rounds {
     return this.#spare(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));
   }
 
-  /** Observes again. If there is no answer in time after a cancellation, keeps the last world. */
+  /**
+   * Refreshes the observed state of the cluster. If the run is cancelled and this takes too long, keeps the old state.
+   */
   async #look(what: ObservationScope): Promise<void> {
     this.#world = (await this.#grace.within(GRACE_MS.observe, this.#fleet.observe(this.#world, what))) ?? this.#world;
   }
@@ -213,7 +221,10 @@ class LastSeenMachines {
       .filter(address => world.hosts[address]?.known === false && this.#hosts[address] !== undefined);
   }
 
-  /** Returns a problem for each silent machine, unless nothing was left to do when these machines last answered. */
+  /**
+   * Returns a problem for each machine that has stopped answering. Returns [] if the run would be complete with the
+   * last known state of these machines.
+   */
   silentMachineProblems(v: ClusterView): readonly Problem[] {
     const silent = this.silentMachines(v);
     if (silent.length === 0) return [];
@@ -246,10 +257,10 @@ const onlyTogglesRepair = (decision: PlannerDecision): boolean =>
 /** Detects a run that loops. A step may legitimately recur after each node, so only repeats without progress count. */
 class RepeatDetector {
   readonly #begun = new Set<string>();
-  /** How often each wave has begun since the last one that was new. */
+  /** How often each wave (group of parallel steps) has started. The counts are reset whenever a new wave appears. */
   readonly #counts = new Map<string, { readonly wave: Wave; readonly times: number }>();
 
-  /** Counts a wave that is about to begin. Returns why it must not; null if it may. */
+  /** Counts a wave of steps that is about to start. Returns a problem if it has repeated too often; otherwise null. */
   begin(wave: Wave): Problem | null {
     const key = JSON.stringify(wave.steps);
     if (!this.#begun.has(key)) this.#counts.clear();

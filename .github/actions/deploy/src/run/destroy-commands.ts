@@ -17,7 +17,7 @@ export function destroyCommands(cluster: ClusterJson, hosts: readonly string[]):
   ].join('\n');
 }
 
-/** The folders that a cluster leaves on a machine, and that would keep a new cluster from starting there. */
+/** The kinds of data folders to delete. Left on a machine, they would keep a new cluster from starting there. */
 const USES: ReadonlySet<string> = new Set(['meta', 'storage', 'state-copy']);
 
 function commandsOf(host: CompiledHost): string[] {
@@ -36,7 +36,7 @@ function commandsOf(host: CompiledHost): string[] {
     `# ${host.address}: ${services.map(({ name }) => name).join(', ')}`,
     // Pass the commands as ssh's input: as separate lines, they would run on the local machine if ssh failed.
     `ssh${port}${jump} ${shellQuote(`${ssh.user}@${ssh.host}`)} sh -e <<'END'`,
-    // If the machine sets these variables, Compose would stop another project.
+    // Unset COMPOSE_FILE and COMPOSE_PROJECT_NAME: if the machine sets them, Compose would stop another project.
     `${sudo}env -u COMPOSE_FILE -u COMPOSE_PROJECT_NAME docker compose --project-directory ${shellQuote(host.deploy_dir)} down`,
     `${sudo}rm -rf --one-file-system ${[host.deploy_dir, ...outside].map(shellQuote).join(' ')}`,
     'END',

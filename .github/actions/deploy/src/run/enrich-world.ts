@@ -13,9 +13,9 @@ import type { ClusterMachines } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
 /**
- * Adds what an observation does not show: which settings change, which nodes were removed from cluster.yaml, and which
- * tables have few replicas. An unreachable machine that is leaving does not stop the run, because SQL alone can remove
- * its nodes.
+ * Adds to the observed state the other facts that the planner needs: which settings change, which nodes were removed
+ * from cluster.yaml, and which tables have few replicas. An unreachable machine that is being removed does not stop the
+ * run, because SQL alone can drop its nodes.
  */
 export async function withPlanningFacts(
   options: RunOptions,
@@ -91,7 +91,10 @@ const returnedHostNote = (host: CompiledHost): string =>
 
 export const hasLeader = ({ cluster }: World): boolean => cluster.known && cluster.value.leader !== null;
 
-/** Whether the leader has shown more leaving nodes since the run began. Only a leader knows them all. */
+/**
+ * Whether the leader FE lists more machines to remove than the run knew of at its start. A run that starts without a
+ * leader cannot know them all.
+ */
 export async function hasNewLeavingHosts(
   { generated, desired, signal }: RunOptions,
   world: World | null,

@@ -14,7 +14,7 @@ import type { RunOptions } from './run-state.ts';
 export interface ExaminedMachine {
   readonly host: CompiledHost;
   readonly machine: ObservedMachine;
-  /** The result of every condition that applies to this machine. */
+  /** The result of every requirement check that applies to this machine. */
   readonly found: readonly ConditionResult[];
 }
 
@@ -26,7 +26,7 @@ export interface MachineCheckResults {
 
 type Answered = MachineEvidence & Required<Pick<MachineEvidence, 'answer'>>;
 
-/** Adds to each machine's facts what the other machines have found out about it. */
+/** Adds to each machine's facts those that need the other machines' answers, such as whether they can connect to it. */
 function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
   if (all.length < 2) return [...all];
   const own = ownAddresses(all);

@@ -34,13 +34,13 @@ export interface ClusterMachinesOptions {
 /** The machines of one run, and the cluster that runs on them. */
 export class ClusterMachines implements Fleet {
   readonly #declared: readonly CompiledHost[];
-  /** By address, each machine with all its services, declared or leaving. */
+  /** The machines by address. Each has its services from cluster.yaml, and those that are being removed from it. */
   readonly #hosts: Map<string, CompiledHost>;
   readonly connections: MachineConnections;
   readonly #sessions: MachineSessions;
   readonly live: LiveCluster;
   readonly #signal: AbortSignal | undefined;
-  /** Live settings that were applied since the last observation. */
+  /** The statements that have changed settings of running nodes since the last observation. */
   readonly #given: SetSettingsStatement[] = [];
 
   constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: ClusterMachinesOptions) {
@@ -103,7 +103,9 @@ export class ClusterMachines implements Fleet {
     return Object.fromEntries(await Promise.all(seen));
   }
 
-  /** Adds the nodes that leave the cluster to the world, and observes their machines as they were last compiled. */
+  /**
+   * Adds the machines whose nodes are being removed to `world`, and observes them with their last compiled settings.
+   */
   async follow(world: World, leaving: readonly CompiledHost[]): Promise<World> {
     if (leaving.length === 0) return world;
     for (const host of leaving) this.#hosts.set(host.address, withLeavingServices(this.#hosts.get(host.address), host));
@@ -133,7 +135,7 @@ export class ClusterMachines implements Fleet {
     ]);
     const hosts = { ...before.hosts, ...Object.fromEntries(seen) };
     const cluster = await this.live.withTableFacts(rows, hosts);
-    // The port of these BEs has changed, so the first query went to the wrong one.
+    // Find the BEs whose port has changed, and probe them again: the first probe used the old port.
     const moved = asked.filter(host => hasBePortChanged(host, before.cluster, cluster));
     const [late, moving] = await Promise.all([
       this.live.probeNodes(moved, settled, cluster),
@@ -151,7 +153,10 @@ export class ClusterMachines implements Fleet {
     return { ...world, switches, ...blacklists };
   }
 
-  /** keepalived moves the clients' address between its machines, so they are always observed together. */
+  /**
+   * Returns all keepalived machines if `addresses` includes one of them; otherwise []. They are always observed
+   * together, because the virtual IP moves between them.
+   */
   #peersOf(addresses: readonly string[]): readonly CompiledHost[] {
     const peers = placementsOf(this.#declared).tools.flatMap(({ host, service }) =>
       service.kind === 'keepalived' && this.connections.addresses.includes(host.address) ? host : [],
@@ -170,7 +175,8 @@ export class ClusterMachines implements Fleet {
       await this.live.apply(statement, { told, signal: this.#signal });
       if (statement.kind === 'setSettings') this.#given.push(statement);
     } catch (error) {
-      // Record the refusal, or every later run would try the same live change in vain.
+      // If StarRocks refuses to change a setting at runtime, record that on the machine, so that later runs do not
+      // retry.
       if (statement.kind === 'setSettings' && error instanceof DeployError && error.problem.code === 'E_SETTING') {
         const { service, node, expects, digest } = statement;
         await nullOnDeployError(
@@ -212,7 +218,7 @@ export class ClusterMachines implements Fleet {
   }
 }
 
-/** Returns the machines of a run that connects to these hosts only. */
+/** Returns a `ClusterMachines` that connects only to these hosts. */
 export function clusterMachinesLimitedTo(
   hosts: readonly CompiledHost[],
   options: ClusterMachinesOptions,
@@ -222,7 +228,7 @@ export function clusterMachinesLimitedTo(
 }
 
 /**
- * Returns a world in which no node has been queried yet.
+ * Returns the initial observed state (`World`) of a cluster, in which no node has been probed yet.
  * @param rows the cluster's members as an FE listed them; null if no FE was asked
  */
 export function initialWorld(hosts: World['hosts'], rows: ClusterRows | null): World {

@@ -14,14 +14,17 @@ import type { RunPolicy } from './contract.ts';
 
 interface Options extends Pick<RunPolicy, 'onProgress' | 'signal'> {
   readonly ask: (leader: string) => Promise<RunningJobs>;
-  /** The limit for all waits of the run together. */
+  /** The total time that one run may spend waiting for StarRocks jobs. */
   readonly limitMs: number;
-  /** Whether the run may restart nodes after that limit, even if jobs still run. */
+  /** Whether the run may restart nodes once `limitMs` is used up, even if jobs still run. */
   readonly mayInterrupt: boolean;
   readonly pollMs?: number;
 }
 
-/** Waits for StarRocks' own jobs before steps that would make them start over. All waits of a run share one limit. */
+/**
+ * Delays node restarts while StarRocks runs jobs that a restart would make start over, such as schema changes, loads
+ * and backups. All such waits of a run share one time limit.
+ */
 export class RunningJobWaiter {
   readonly #options: Options;
   #leftMs: number;
@@ -32,7 +35,10 @@ export class RunningJobWaiter {
     this.#leftMs = options.limitMs;
   }
 
-  /** Returns true if it has waited, because the cluster may have changed; a problem if the steps may not begin. */
+  /**
+   * Waits for running jobs that these steps would disturb. Returns true if it has waited, so that the caller observes
+   * the cluster again. Returns a problem if the steps must not start.
+   */
   readonly before = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
     const { ask, onProgress, signal, limitMs, mayInterrupt, pollMs = 2000 } = this.#options;
     const leader = v.rows?.leader ?? null;
@@ -54,7 +60,7 @@ export class RunningJobWaiter {
     return true;
   };
 
-  /** Notes for the report; [] if no job was disturbed. */
+  /** A warning for the report that names the jobs that still ran when nodes were restarted; [] if there were none. */
   get notes(): string[] {
     if (this.#disturbed.size === 0) return [];
     return [
@@ -73,7 +79,7 @@ const jobsRunningProblem = (jobs: RunningJobs, seconds: number): Problem => ({
 
 const listed = (jobs: RunningJobs): string => [...jobs].map(([kind, count]) => plural(count, kind)).join(', ');
 
-/** Whether the steps stop a BE, which runs these jobs, or the leader, which directs them. */
+/** Whether the steps would disturb running StarRocks jobs: they stop a live BE, which runs jobs, or the leader FE. */
 function disturbsJobs(steps: readonly Step[], v: ClusterView): boolean {
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
   const backends = allBackends(v).filter(node => !holdsNoTablets(node));

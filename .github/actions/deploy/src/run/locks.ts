@@ -38,13 +38,14 @@ export async function lockAndObserve(
 }
 
 /**
- * Locks a majority of the FE hosts, so that two runs can never both go on, then every host that the plan touches: all
- * or none. If no FE returns rows, there may be no cluster yet, so it locks every FE host that was reached.
+ * Locks a majority of the FE hosts, so that two runs can never both go on, and then every host in `touched`. Takes
+ * either all these locks or none. If no FE lists the cluster's members, there may be no cluster yet, so it locks every
+ * FE host that was reached.
  *
- * Locks FE hosts one by one in the order of their addresses, so that one of two competing runs gets them all. Locks the
- * rest together, because thirty machines would cost thirty round trips. That cannot deadlock: a run that finds a host
- * taken releases everything. Two runs whose FE lists share no majority still share the hosts that they touch.
- * @returns the locked machines, as observed under the lock
+ * FE hosts are locked one by one in address order, so that one of two competing runs gets them all. The other hosts are
+ * locked in parallel, to save round trips. That cannot deadlock, because a run that finds a host locked releases all
+ * its locks. Even two runs with different lists of FE hosts exclude each other on the hosts that both change.
+ * @returns the state of the locked machines, observed under the lock
  * @throws DeployError E_LOCKED with the owner of the lock after `timeouts.lock`, E_NO_MAJORITY
  */
 export async function lockHosts(
@@ -140,7 +141,10 @@ function lockedError({ host, owner }: Busy, limitSeconds: number): DeployError {
   });
 }
 
-/** `alive`: a living run holds the lock. `left`: a process that a dead run has left behind holds it. */
+/**
+ * The state of a machine's deploy lock. `alive`: an active run holds it. `left`: a process that a dead run left behind
+ * holds it. `freed`: such processes were just stopped. `stuck`: it could not be freed.
+ */
 type LockState = 'free' | 'alive' | 'left' | 'freed' | 'stuck';
 
 /**
@@ -174,7 +178,7 @@ export async function freeLocksOfDeadRuns(
 
 interface Answer {
   readonly state: LockState;
-  /** For example `docker (812)`. */
+  /** The processes that hold the lock, each as name and PID, such as `docker (812)`. */
   readonly processes: readonly string[];
 }
 

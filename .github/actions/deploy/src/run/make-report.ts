@@ -109,7 +109,8 @@ function waves({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
 
 function contract(desired: ClusterJson, { plan, before }: RunState): ExpectedMemberChanges | null {
   if (plan === null || before === null || plan.waves.length === 0) return null;
-  // Predict changes only if the members are known or the cluster is new. Without a leader, they could not be read.
+  // Predict changes to the FE and BE lists only if the current lists could be read from a leader, or the cluster is
+  // new.
   const isKnown = before.cluster.known || readOnlyView(desired, before).frontends.every(neverRan);
   return isKnown ? expectedMemberChanges(before, plan.end) : null;
 }
@@ -122,7 +123,7 @@ function outcome(options: ReportOptions, state: RunState): RunOutcome {
   const left = failed(state);
   const broken = findings.some(finding => finding.severity === 'error');
   const wrong = problems.length + left.length > 0 || broken;
-  // A drift check has done its work if it found differences, however bad they are.
+  // A drift check that could observe the cluster ends with `differs` and not `failed`, however bad the differences are.
   if (wrong && verb.watchesDrift && state.world !== null) return 'differs';
   if (wrong && changed) return 'failed';
   const refused = plan !== null && plan.problems.length + left.length > 0;
@@ -181,7 +182,7 @@ function fewReplicas(steps: readonly Step[], world: World | null, desired: Clust
   const hit = steps.some(
     ({ service, action }) => service?.startsWith('starrocks-be') && (RESTART_ACTIONS.has(action) || action === 'stop'),
   );
-  // Replicas that are only temporarily missing appear in another part of the report.
+  // Give no warning while tablets are unhealthy: their replicas are missing only for now, which is reported elsewhere.
   if (!hit || rows?.tablets == null || rows.replicas == null || rows.unhealthy_tablets !== 0) return [];
   if (rows.replicas >= rows.tablets * wanted) return [];
   return [
@@ -234,8 +235,8 @@ const firstLine = (text: string): string => (text.split('\n')[0] ?? '').replace(
 const byName = (a: ServiceName | string, b: ServiceName | string): number => a.localeCompare(b);
 
 /**
- * Hides the steps that take a BE off the blacklist after this run stopped it: to the reader, they are part of that
- * stop. A failed step stays visible, and so does one that finishes the work of a killed run.
+ * Hides the steps that take a BE off StarRocks' blacklist after this run put it there to stop it. To the user, they are
+ * part of that stop. Such a step stays visible if it failed, or if it cleans up after an earlier run that was killed.
  */
 export function withoutBlacklistRemovalSteps(state: RunState): RunState {
   const { plan } = state;
@@ -265,8 +266,8 @@ function endsOfStops(): (step: Step) => boolean {
 }
 
 /**
- * Returns a note for each Compose file of the hand-made containers that `adopt` takes over: using it would recreate
- * them.
+ * For `adopt`, returns a warning for each old Compose file from which the adopted containers were started by hand.
+ * Using such a file again would recreate the old containers.
  */
 export function oldComposeFileNotes(
   { mode, desired }: Pick<RunOptions, 'mode' | 'desired'>,

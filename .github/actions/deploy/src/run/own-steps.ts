@@ -37,7 +37,9 @@ export class TaskSteps {
     }
   }
 
-  /** @param idle the outcome if no step was planned */
+  /**
+   * Returns the outcome of the run, from its problems and from whether any step began; `idle` if no step was planned.
+   */
   outcome(problems: readonly Problem[], idle: RunOutcome): RunOutcome {
     if (problems.length > 0) return this.hasBegun ? 'failed' : 'refused';
     if (this.#all.length === 0) return idle;

@@ -34,7 +34,10 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
   }
 }
 
-/** For `adopt`, adds how the conf files of hand-made containers differ. Other runs do not need that. */
+/**
+ * For the `adopt` command, adds to `world` how the conf files of manually started containers differ from the compiled
+ * ones. For other commands, returns `world` unchanged.
+ */
 export const withAdoptionFacts = ({ mode, desired }: RunOptions, world: World): World =>
   VERBS[mode].intent === 'adopt' ? withConfDifferences(desired, world) : world;
 
@@ -60,9 +63,9 @@ export function planSafetyProblem(
 }
 
 /**
- * Plans a deploy for a run that only observes. Obstacles to that deploy are not failures of the cluster, so they are
- * reported as left for later.
- * @param known problems that the report has already
+ * Plans a deploy for a read-only command such as `status`, to show what is not deployed yet. Problems that would block
+ * that deploy are reported as postponed changes, because they are not failures of the cluster.
+ * @param known the problems that the report already has; their hosts are not reported again
  */
 export function planUndeployedChanges(
   desired: ClusterJson,

@@ -20,7 +20,7 @@ import { chosenHosts } from './chosen-hosts.ts';
 import type { ProgressCallback } from './contract.ts';
 import type { RunOptions } from './run-state.ts';
 
-/** A run as a person or a workflow asks for it, before any check. */
+/** The inputs of a run, from command-line options or from a workflow step, before they are validated. */
 export interface RunInput {
   readonly mode: Verb;
   readonly generated: string;
@@ -28,15 +28,15 @@ export interface RunInput {
   readonly clusterFile: string | null;
   readonly knownHosts: string;
   readonly credentials: SshCredentials;
-  /** null: read it from the environment variable that cluster.yaml names. Ignored if cluster.yaml names none. */
+  /** The StarRocks password; null to read it from the variable that cluster.yaml names. Ignored if it names none. */
   readonly password: string | null;
   /** A token for GitHub's API, in a workflow. */
   readonly token: string | null;
-  /** Addresses, or [] for all. */
+  /** The addresses of the hosts to which the run is limited; [] for all hosts. */
   readonly hosts: readonly string[];
   /** Name of a service, or '' for all. */
   readonly service: string;
-  /** The reason in the words of the person who started it, or ''. */
+  /** Why the run was started, in the user's words, for the audit record; '' if no reason was given. */
   readonly reason: string;
   /** The output `approval` of a plan, or '' to allow every step that is necessary. */
   readonly approved: string;
@@ -64,7 +64,7 @@ export async function prepareRun(
   const desired = withTimeouts(await readDesiredState(input.generated), input.timeouts);
   if (input.clusterFile !== null) await assertGeneratedIsFresh(input.clusterFile, input.generated);
   const { credentials } = input;
-  // Check the key here, because otherwise every machine would report the same error.
+  // Parse the SSH key now: if it is invalid, the run fails once here instead of once for every machine.
   const { keys } = keyringOf(credentials);
   const clone = dirname(resolve(input.generated));
   const password = passwordOf(desired.cluster, input.password, env);
@@ -147,10 +147,11 @@ function withTimeouts({ cluster, ...rest }: DesiredState, wanted: string): Desir
 }
 
 /**
- * Ignores a password that cluster.yaml does not declare: setting it would lock out everybody who logs in without one.
+ * Returns the StarRocks password for this run. Returns null if cluster.yaml declares none, even if one is given,
+ * because setting it would lock out everybody who logs in without a password.
  */
 function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvironment): string | null {
-  // '' comes from commands that send no SQL.
+  // Commands that send no SQL pass '', because they need no password.
   if (cluster.password_env === null || given === '') return null;
   const value = secretValue(given ?? env[cluster.password_env]);
   if (value && !/[\r\n]/.test(value)) return value;
@@ -203,7 +204,8 @@ function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
 export function runReason({ mode, reason, dryRun, approved }: RunInput, env: ProcessEnvironment): string | null {
   const why = reason.trim();
   if (why !== '') return why;
-  // The commit explains a deploy of main. A run without an approval that a person starts in a workflow is a repair.
+  // A normal deploy needs no reason, because its commit explains it. A deploy that somebody starts by hand in a
+  // workflow, without an approved plan, is a repair and needs one.
   const byHand = VERBS[mode].appliesAll && approved === '' && env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
   if (dryRun || !(byHand || VERBS[mode].needsReason)) return null;
   throw new DeployError({

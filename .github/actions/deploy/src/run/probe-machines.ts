@@ -62,8 +62,9 @@ export async function collectLogs(options: RunOptions, machines: ClusterMachines
 }
 
 /**
- * Before anything changes, checks the machines that get their first service of this cluster or that have a restart.
- * @returns problems that must stop the run, and notes for its report
+ * Checks the requirements of the machines that the plan deploys to for the first time or restarts a node on. Runs
+ * before anything is changed.
+ * @returns problems that must stop the run, and warnings for its report
  */
 export async function preflight(
   options: RunOptions,
@@ -75,7 +76,8 @@ export async function preflight(
   const wanted = preflightProbeQuestions(cluster, world, waves);
   if (wanted.size === 0) return { problems: [], notes: [] };
   const asked = cluster.hosts.filter(({ address }) => wanted.has(address));
-  // Open the sessions at the same time: that changes nothing on the machines and saves a round trip later.
+  // While the machines are probed, also open the shell sessions that the deploy needs later. That changes nothing on
+  // the machines, and saves a round trip.
   const [answers] = await Promise.all([
     probeMachines(options, machines, wanted),
     ...asked.map(host => nullOnDeployError(machines.open(host))),
@@ -84,7 +86,10 @@ export async function preflight(
   return { problems, notes };
 }
 
-/** Leaves out machines that do not answer, because the report already names those that were not reached. */
+/**
+ * Runs the probe script on each machine in `wanted`, and returns the answers by address. Machines that do not answer
+ * are left out, because the report already names them.
+ */
 async function probeMachines(
   { desired, secrets }: RunOptions,
   machines: ClusterMachines,
@@ -97,7 +102,7 @@ async function probeMachines(
   const ask = async ([host, all]: (typeof asked)[number]) => {
     const { stdout } = await machines.connections.exec(host, probeCommand(all));
     const answer = parseProbeAnswer(all, stdout);
-    // Redact whole lines: half a secret would not be recognised later.
+    // Mask secrets now, while the log lines are whole. Once a line is cut, a partial secret would not be recognised.
     const logs = answer.logs.map(({ name, text }) => ({ name, text: redactText(text, secrets) }));
     return [[host.address, { ...answer, logs }] as const];
   };

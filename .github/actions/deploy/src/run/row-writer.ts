@@ -24,7 +24,7 @@ import {
 
 interface WriterOptions extends ClientAccess, WriteCheckLayout {
   readonly http_port: number;
-  /** The probes count each write and each failure. */
+  /** Measures each write, and knows which FEs the run has stopped. */
   readonly probes: Pick<ClientProbes, 'isAway' | 'measure'>;
 }
 
@@ -91,7 +91,10 @@ export class TestRowWriter {
     return this.#session.ask(sql => sendWriteCheckStatement(sql, { kind: 'writeRow', number }, this.#options.user));
   }
 
-  /** The connection to the BE goes through the FE's machine, which can reach every BE. */
+  /**
+   * Writes one row by Stream Load. The FE redirects it to a BE; that connection is tunnelled through the FE's machine,
+   * which can reach every BE.
+   */
   async #load(number: number): Promise<void> {
     const { http_port: port, user, password } = this.#options;
     const { forward, ...fe } = await this.#loadsAt.open(async ({ address: host, forward }) => {
@@ -139,7 +142,7 @@ export class TestRowWriter {
     return found;
   }
 
-  /** @returns null if that failed */
+  /** Runs `work` on the SQL session. If it fails, stores the error message in `failure` and returns null. */
   #ask<T>(work: (sql: SqlConnection) => Promise<T>): Promise<T | null> {
     return this.#session.ask(work).catch(error => {
       this.#failure = errorHeadline(error);

@@ -17,7 +17,7 @@ import type { ClusterMachinesOptions } from './fleet.ts';
 
 export interface RunOptions extends ClusterMachinesOptions {
   readonly mode: Verb;
-  /** The compiled folder of this run. */
+  /** The path of the generated/ folder, which holds the compiled cluster.yaml. */
   readonly generated: string;
   /** The folder of the git clone. */
   readonly clone: string;
@@ -31,7 +31,7 @@ export interface RunOptions extends ClusterMachinesOptions {
   readonly checkWrites: boolean;
   readonly onProgress: ProgressCallback;
   readonly signal: AbortSignal;
-  /** Receives a report right before the first step, because a run that is killed reports nothing more. */
+  /** Called right before the first step with a provisional report to save, in case the run is killed. */
   readonly begins?: (report: RunReport) => Promise<void>;
   /** `backup` and `restore`: only these databases, whatever cluster.yaml chooses. */
   readonly databases?: readonly string[];
@@ -43,9 +43,9 @@ export interface RunOptions extends ClusterMachinesOptions {
 /** The findings and steps of a run so far. Its report shows them, also if the run is cut short. */
 export interface RunState {
   readonly started: Date;
-  /** The world right before the first step. */
+  /** The observed state of the machines and the cluster right before the first step. */
   before: World | null;
-  /** The world as it was observed last. */
+  /** The most recently observed state of the machines and the cluster. */
   world: World | null;
   plan: Plan | null;
   records: readonly StepRecord[];
@@ -55,17 +55,17 @@ export interface RunState {
   /** Changes that are left for a later run, each with the reason and with what would allow it. */
   waiting: readonly PostponedChange[];
   findings: readonly Deviation[];
-  /** Absent unless the run only observes. */
+  /** The tables that have only one or two replicas. Only read-only commands, such as `status`, fill this in. */
   thin_tables?: Known<LowReplicaTables>;
   diagnoses: readonly Diagnosis[];
   logs: readonly FetchedLog[];
   /** What clients noticed during the run; absent unless it stopped or started a node. */
   interruption?: ClientInterruption;
-  /** Sentences for the reader of the report. */
+  /** Warnings for the report, one sentence each. */
   notes: readonly string[];
-  /** Sentences about things that are not urgent. */
+  /** Advice for the report that is not urgent, one sentence each. */
   advice: readonly string[];
-  /** The outcome, if the mode decides it itself; null if it follows from what the run found and did. */
+  /** The outcome, if the command sets it directly; null if it is to be derived from the run's problems and steps. */
   ended: RunOutcome | null;
 }
 

@@ -30,7 +30,7 @@ import { newRunState, type RunOptions, type RunState, updateRunState } from './r
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
 import { unreachedMachineProblems, withoutFollowUpProblems } from './unreached-problems.ts';
 
-/** Reads the bucket for a run that changes nothing, and says whether its backups are recent and sound. */
+/** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
 type CheckBackups = (options: RunOptions, machines: ClusterMachines) => Promise<Pick<RunState, 'advice' | 'findings'>>;
 
 interface Run {
@@ -42,7 +42,10 @@ interface Run {
   readonly checkBackups: CheckBackups;
 }
 
-/** Runs from the first observation to the report. Problems go into the report; only bugs in this program are thrown. */
+/**
+ * Runs a command such as `deploy` or `status` on the cluster, and returns its report. Failures become problems in the
+ * report; only bugs in this program are thrown.
+ */
 export async function executeRun(options: RunOptions, checkBackups: CheckBackups): Promise<RunReport> {
   const machines = new ClusterMachines(options);
   const clients: SimulatedClients = {};
@@ -105,7 +108,7 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   const mayAct = VERBS[mode].kind === 'change' && !dryRun;
   const acts = mayAct && (plan.waves.length > 0 || plan.draining || plan.waits);
   const isRefused = mayAct && plan.problems.length + plan.waiting.length > 0;
-  // Main has a newer commit. Its own run reports that commit's problems.
+  // If main has a newer commit than the approved one, stop without an error: the run for that commit takes over.
   if ((acts || isRefused) && isSuperseded(options, plan)) {
     state.ended = 'superseded';
     return false;
@@ -127,14 +130,17 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   return state.plan?.problems.length === 0 && VERBS[mode].isOneTask !== true;
 }
 
-/** Proves, locks and applies the plan. Returns why it did not begin; [] if it did. */
+/**
+ * Checks that the plan is approved and safe, locks the machines, and applies the plan. Returns the problems that kept
+ * it from starting; [] if it started.
+ */
 async function act({ options, machines, clients, state, report }: Run, before: World, first: Plan) {
   const refusal = approvalProblem(options, first) ?? planSafetyProblem(options, before, first);
   if (refusal !== null) return [refusal];
   const { problems, notes } = await preflight(options, machines, before, first);
   updateRunState(state, { notes });
   if (problems.length > 0) return problems;
-  // Another run may have changed the cluster before this one had the lock, so plan and prove again.
+  // Another run may have changed the cluster before this one got the locks, so plan and check the plan's safety again.
   const world = withAdoptionFacts(options, await lockAndObserve(options, machines, before, first));
   updateRunState(state, { before: world, world });
   const plan = await checkLastDeployAndPlan(options, world);

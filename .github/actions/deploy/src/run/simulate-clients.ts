@@ -13,18 +13,24 @@ import type { RunOptions, RunState } from './run-state.ts';
 export interface SimulatedClients {
   /** The probes that measure what clients notice. Absent if no node is changed, or if no FE leads. */
   probes?: Pick<ClientProbes, 'end'>;
-  /** Absent unless writes are to be checked. */
+  /** Writes test rows during the run. Absent without `--check-writes`. */
   rows?: Pick<TestRowWriter, 'finish' | 'failure'>;
 }
 
 interface Played {
-  /** The run's fleet, wrapped so that the clients see each operation. */
+  /** Runs operations on the machines, and tells the simulated clients about each one. */
   readonly fleet: Fleet;
-  /** Lets the clients prepare for these steps. Returns true if that took time, so the world must be observed again. */
+  /**
+   * Called before steps start, so that the simulated clients can create their test tables. Returns true if that took
+   * time, so that the caller observes the cluster again.
+   */
   readonly before: (steps: readonly Step[]) => Promise<boolean>;
 }
 
-/** Probes the cluster as a client would, unless it is being founded or stopped. */
+/**
+ * Sets up the simulated clients that measure interruptions during a run. There are none if the cluster has no leader,
+ * as when it is new, or if the run is a `stop`.
+ */
 export function startSimulatedClients(
   options: RunOptions,
   machines: ClusterMachines,
@@ -64,7 +70,9 @@ export function startSimulatedClients(
   return { fleet: probes.watch(machines), before };
 }
 
-/** Seconds to wait for rows that are missing. A cluster that the run could not repair may never show them. */
+/**
+ * How many seconds to wait for missing test rows to appear. After a failed run the wait is short: they may never do so.
+ */
 const ROW_WAIT_SECONDS = { changed: 60, failed: 10 } as const;
 
 export async function stopSimulatedClients(

@@ -13,16 +13,18 @@ interface Options extends Pick<RunPolicy, 'onProgress'> {
   readonly tablets: (leader: string) => Promise<Known<readonly UnhealthyTablet[]>>;
   /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
   readonly cloneError: (leader: string) => Promise<string | null>;
-  /** How long a stop may wait without any further tablet becoming healthy. */
+  /** How long the stop of a BE may be delayed while no further tablet becomes healthy. */
   readonly limitMs: number;
   readonly pollMs?: number;
-  /** How long a description is repeated before the leader is asked for a new one. */
+  /** How long `describe` reuses its last text before it queries the leader FE again. */
   readonly describeEveryMs?: number;
 }
 
 const TABLES_SHOWN = 2;
 
-/** Looks at single tablets while a run waits for them. The planner knows only how many are unhealthy. */
+/**
+ * Queries which tablets are unhealthy while a run waits for their repair. The planner knows only how many there are.
+ */
 export class TabletWatch {
   readonly #options: Options;
   #last: { readonly at: number; readonly tablets: readonly UnhealthyTablet[]; readonly text: string } | null = null;
@@ -33,8 +35,8 @@ export class TabletWatch {
   }
 
   /**
-   * Returns `shop.orders lags by 12 versions (shrinking)` or `shop.orders waits for new replicas`; '' if the leader
-   * does not answer.
+   * Describes the unhealthy tablets by table, such as `shop.orders lags by 12 versions (shrinking)` or
+   * `shop.orders waits for new replicas`. Returns '' if the leader FE does not answer.
    */
   async describe(v: ClusterView): Promise<string> {
     const { describeEveryMs = 5000 } = this.#options;
@@ -45,7 +47,7 @@ export class TabletWatch {
     return this.#last?.text ?? '';
   }
 
-  /** Adds the state of the tablets, and advice, to the problem of a wait for them. */
+  /** Extends the problem of a timed-out wait for tablets: names the affected tables, and says what to do. */
   async explain(problem: Problem, v: ClusterView): Promise<Problem> {
     const { tablets = [], text = '' } = this.#last ?? {};
     const error = v.rows?.leader == null ? null : await this.#options.cloneError(v.rows.leader);
@@ -62,9 +64,10 @@ export class TabletWatch {
   }
 
   /**
-   * Delays steps that would cost a tablet the majority of its replicas, even a tablet that was unhealthy before this
-   * run.
-   * @returns true if it has waited, because the cluster may have changed; a problem if the steps may not begin
+   * Delays steps that would leave a tablet without a majority of its replicas. That includes tablets that were already
+   * unhealthy before this run.
+   * @returns true if it has waited, so that the caller observes the cluster again; a problem if the steps must not
+   * start
    */
   readonly before = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
     const { onProgress, limitMs, pollMs = 1000 } = this.#options;
@@ -107,7 +110,7 @@ export class TabletWatch {
   }
 }
 
-/** By table: the most versions that one of its replicas lacks. */
+/** Maps each table to the number of versions by which its most outdated replica lags behind. */
 const lagsOf = (tablets: readonly UnhealthyTablet[]): ReadonlyMap<string, number> =>
   new Map(
     [...groupBy(tablets, ({ table }) => table)].map(([table, its]) => [
@@ -175,7 +178,8 @@ export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOp
 
 /** Number of unhealthy tablets that StarRocks can repair now. */
 function repairable({ desired, memory, rows, frontends }: ClusterView): number {
-  // Detect a release change, during which repair is off: the FE machines then store the earlier unhealthy count.
+  // Tablet repair is switched off during an upgrade or downgrade. An unhealthy-tablet count that is saved on an FE's
+  // machine shows that one is in progress.
   const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy !== undefined);
   const isShort =
     countBackendsAcceptingTablets(rows?.backends ?? []) < desired.default_replication_num ||

@@ -59,7 +59,7 @@ export class WaitTimer {
   }
 }
 
-/** Restarts of a container after which its node may count as crashing. */
+/** A container must restart at least this often before its node counts as being in a crash loop. */
 const MIN_RESTARTS = 3;
 /**
  * A node counts as crashing only after it has kept exiting for this share of the wait's timeout. Docker retries after
@@ -86,7 +86,7 @@ export class CrashLoopDetector {
       const ends = this.#ends(node, limitSeconds);
       if (ends === 0) continue;
       const log = await fleet.logs(node.host.address, node.service.name).catch(() => null);
-      // An FE that cannot reach the other FEs also exits, and recovers with them: restart its count.
+      // Reset the count if the exit may be temporary. For example, an FE exits while it cannot reach the other FEs.
       if (log === null || exitMayBeTransient(log)) this.#first.delete(node.key);
       else return { node, problem: crashLoopProblem(node, ends) };
     }
@@ -98,7 +98,7 @@ export class CrashLoopDetector {
     if (container === null) return 0;
     const now = performance.now();
     const first = this.#first.get(key);
-    // A container that is new, or that a person started, counts from 0.
+    // Start counting anew if Docker's restart count has dropped: the container was recreated or started by hand.
     if (first === undefined || container.restarts < first.restarts) {
       this.#first.set(key, { restarts: container.restarts, at: now });
       return 0;

@@ -11,10 +11,10 @@ import type { Fleet, RunPolicy, StepRecord, StepRecordOutcome } from './contract
 
 interface Wave {
   readonly steps: readonly Step[];
-  /** Built from the world that was read right before the wave. */
+  /** The state of the cluster as it was observed right before these steps. */
   readonly v: ClusterView;
   readonly fleet: Fleet;
-  /** The run's memory, in which each step notes what it has changed. */
+  /** The facts that the run keeps for the planner between rounds. Each step records its changes here. */
   readonly memory: MutableRunMemory;
   /** The list to which each step appends its outcome. */
   readonly records: StepRecord[];

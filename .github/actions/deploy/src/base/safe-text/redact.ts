@@ -3,8 +3,9 @@ import { passwordHash } from './password-hash.ts';
 const MASK = '***';
 
 /**
- * Base64 of a longer text, such as `root:secret` in a Basic header, can hold the secret in three forms, because groups
- * of three bytes are encoded together. Characters that also depend on the neighbouring bytes are left out.
+ * Returns the base64 texts that a secret produces inside a longer text, such as `root:secret` in a Basic header. There
+ * are three, because base64 encodes groups of three bytes. Characters that also depend on the neighbouring bytes are
+ * left out.
  */
 function base64Forms(secret: string): string[] {
   const bytes = Buffer.from(secret);
@@ -36,12 +37,15 @@ function encodedForms(secret: string): string[] {
     base64.replace(/=+$/, ''),
     base64.replaceAll('+', '-').replaceAll('/', '_'),
     ...base64Forms(secret),
-    // FEs log this hash, and a short password can be guessed from it.
+    // Mask the MySQL-style hash of the secret too: FEs log it, and a short password can be guessed from it.
     passwordHash(secret),
   ];
 }
 
-/** Masks every secret: as it is, escaped in JSON or SQL, URL-encoded, in base64, hashed, and line by line. */
+/**
+ * Replaces each secret in a text with `***`. Also finds a secret that is escaped for JSON or SQL, URL-encoded, in
+ * base64 or hashed, and the single lines of a multi-line secret.
+ */
 export const redactText = (text: string, secrets: readonly string[]): string => createRedactor(secrets)(text);
 
 /** Returns a function that masks the secrets as `redactText` does, for use on many texts. */

@@ -36,7 +36,7 @@ export const BACKUP_COMMAND = verbCommand('backup', {
 
 interface BackupOptions extends TerminalOptions {
   readonly list?: boolean;
-  /** With `list`: as a file for Prometheus. */
+  /** Print the list of backups as a Prometheus rules file. */
   readonly rules?: boolean;
 }
 

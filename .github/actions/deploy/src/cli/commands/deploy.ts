@@ -46,7 +46,8 @@ export const DEPLOY_COMMAND = verbCommand('deploy', {
 });
 
 /**
- * Makes the plan. Along the way, offers to compile, to trust host keys, to prepare machines and to commit, if needed.
+ * Plans the deploy with a dry run. Where needed, also offers to compile cluster.yaml, to trust new host keys, to
+ * prepare the machines and to commit the change.
  */
 async function prepareAndPlan(options: TerminalOptions): Promise<RunReport> {
   await prepareCheckout(options);
@@ -63,7 +64,7 @@ async function sayWhereToConnect({ generated }: TerminalOptions): Promise<void> 
   process.stdout.write(`To connect: ${mysqlCommand(cluster, virtualIpOf(cluster.hosts))}\n`);
 }
 
-/** Compiles cluster.yaml and learns host keys where a deploy would be refused without that. A person may say no. */
+/** Offers to compile cluster.yaml and to trust unknown host keys, if a deploy would be refused without that. */
 async function prepareCheckout(options: TerminalOptions): Promise<void> {
   const { cluster, generated, knownHosts } = options;
   if (await wantsCompile(cluster, generated)) compileWithBriefOutput({ cluster, out: generated });
@@ -80,7 +81,7 @@ async function wantsCompile(cluster: string, generated: string): Promise<boolean
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     const { code } = error.problem;
-    // The compiler shows each mistake with its line.
+    // Compile an invalid cluster.yaml without asking, because the compiler then prints each error with its line.
     if (code === 'E_INVALID_CLUSTER') return true;
     if (code !== 'E_STALE_GENERATED') return false;
     if (!existsSync(join(generated, 'cluster.json'))) return true;
@@ -93,7 +94,7 @@ const REFUSALS: ReadonlySet<unknown> = new Set(MACHINE_CONDITIONS.map(({ refuses
 /** Steps that bring the first node of the cluster to a machine. */
 const FIRST_NODE_ACTIONS: ReadonlySet<string> = new Set(['found', 'join', 'add']);
 
-/** Returns the machines that are new to the cluster, or that lack something without which a deploy leaves them out. */
+/** Returns the machines that may need preparation: those new to the cluster, and those that lack a requirement. */
 function machinesToPrepare({ hosts, waves, problems, waiting = [], frontends }: RunReport): string[] {
   const lacking = [...problems, ...waiting].flatMap(({ code, host }) => (REFUSALS.has(code) && host ? [host] : []));
   const steps = waves.flatMap(wave => wave.steps);
@@ -108,8 +109,8 @@ function machinesToPrepare({ hosts, waves, problems, waiting = [], frontends }: 
 }
 
 /**
- * Offers to prepare the machines that a plan is about.
- * @returns whether something was changed there, so that the plan may be out of date
+ * Offers to fix missing requirements, such as Docker, on the machines that the plan needs.
+ * @returns whether a machine was changed, in which case the plan may be out of date
  */
 async function preparePlanned(options: TerminalOptions, plan: RunReport): Promise<boolean> {
   const hosts = machinesToPrepare(plan);
@@ -145,7 +146,7 @@ async function commitPlanned(options: TerminalOptions, subject: string): Promise
   return false;
 }
 
-/** @returns null, or what git says if it refuses */
+/** Commits the files, after `git init` if `isNew`. Returns null on success, or git's error message. */
 async function commit(
   folder: string,
   files: readonly string[],
@@ -153,13 +154,13 @@ async function commit(
   isNew: boolean,
 ): Promise<string | null> {
   const top = isNew ? (enclosingClusterFolder(folder)?.top ?? folder) : folder;
-  // A key with a passphrase, or a hook, may ask the person.
+  // Let git inherit standard input, because a signing key or a commit hook may prompt the user.
   const git = $({ cwd: top, nothrow: true, quiet: true, stdio: ['inherit', 'pipe', 'pipe'] });
   const own = isNew
     ? ['.github', ...userOwnedStarterFiles('').keys()].map(path => join(top, path)).filter(existsSync)
     : [];
   const all = [...new Set([...files, ...own])];
-  // Workflows deploy the branch main. An older git has no `--initial-branch`.
+  // Name the first branch main, because the workflows deploy that branch. Old git versions lack `--initial-branch`.
   if (isNew) await git`git init -q && git symbolic-ref HEAD refs/heads/main`;
   const added = await git`git add -- ${all}`;
   const done = added.exitCode === 0 ? await git`git commit -q -m ${subject} -- ${all}` : added;

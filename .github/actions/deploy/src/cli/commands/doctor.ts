@@ -53,9 +53,9 @@ export const DOCTOR_COMMAND: CommandDefinition = {
 };
 
 interface DoctorOptions extends TerminalOptions {
-  /** Prepare the machines, after one question. */
+  /** `--fix`: install and configure what the machines lack, after one confirmation. */
   readonly fix?: boolean;
-  /** Only look at the settings on GitHub, and show how they are made. */
+  /** `--github`: check only the repository's settings on GitHub, and print the commands that set them up. */
   readonly github?: boolean;
 }
 
@@ -64,8 +64,9 @@ const printLines = (lines: readonly string[]): void => void process.stdout.write
 const exitCode = (all: readonly MachineCheck[]): number => (all.some(({ level }) => level === 'fail') ? 2 : 0);
 
 /**
- * Looks at a fresh checkout and its machines and says what is missing for the first deploy.
- * @returns 0 nothing missing, 2 something to fix, 1 it could not look
+ * Checks this checkout and the cluster's machines, and prints what is missing for the first deploy.
+ * @returns the exit code: 0 if nothing is missing, 2 if something has to be fixed; an error that prevents the checks is
+ * thrown, and gives 1
  */
 async function doctor(options: DoctorOptions): Promise<number> {
   if (options.github === true) return printGitHubChecks(options);
@@ -161,7 +162,7 @@ const gitHubChecks = async (options: DoctorOptions): Promise<MachineCheck[]> =>
     process.env,
   );
 
-/** Returns at most one line about GitHub, because not everybody uses the workflows. */
+/** Checks the GitHub settings, and sums them up in at most one line, because not every user deploys from GitHub. */
 async function gitHubSummary(options: DoctorOptions) {
   const found = await gitHubChecks(options);
   const missing = found.filter(({ level }) => level === 'fail').length;
@@ -173,7 +174,7 @@ async function gitHubSummary(options: DoctorOptions) {
   return { found, line: isThere && isUnknown ? [`${more}   # the settings that the workflows need`] : [] };
 }
 
-/** Returns the environment that the workflows use for this cluster. */
+/** Returns the name of the GitHub environment that the workflows use for this cluster. */
 function environmentOf({ cluster }: TerminalOptions): string {
   const folder = enclosingClusterFolder(dirname(resolve(cluster)))?.folder;
   return folder === undefined ? 'starrocks' : `starrocks-${folder}`;
@@ -185,7 +186,7 @@ async function origin({ cluster }: TerminalOptions) {
   return { repository: gitUrlRepository(url), host: await withoutAlias(url) };
 }
 
-/** Returns the host of a git URL, also where ~/.ssh/config has a name of its own for it, such as `github.com-work`. */
+/** Returns the host of a git URL. Resolves an alias from ~/.ssh/config, such as `github.com-work`. */
 async function withoutAlias(url: string): Promise<string | null> {
   const host = gitUrlHost(url);
   if (host === null || /^https?:/i.test(url)) return host;

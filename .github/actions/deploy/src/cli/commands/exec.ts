@@ -40,7 +40,7 @@ export const EXEC_COMMAND: CommandDefinition = {
 };
 
 interface ExecOptions extends ClusterAccessOptions {
-  /** Run it in the container of this service. */
+  /** Run the command inside the container of this service, instead of on the machine. */
   readonly service?: string;
 }
 
@@ -48,8 +48,8 @@ interface ExecOptions extends ClusterAccessOptions {
 type Outcome = number | null | Problem;
 
 /**
- * Runs a command on all chosen machines at once, with their names before the lines.
- * @param words one word is a text for the remote shell; several are a program and its arguments
+ * Runs a command on all chosen machines in parallel, and prefixes each output line with the machine's address.
+ * @param words a single word is passed to the remote shell as it is; several are quoted as a program and its arguments
  * @returns the exit code: 0 if the command succeeded everywhere, else 1
  */
 async function exec(words: readonly string[], options: ExecOptions): Promise<number> {
@@ -115,7 +115,7 @@ async function outcomeOn({ access }: TargetMachine, { reach, running, name, comm
   }
 }
 
-/** Says where the command failed, and why, once for all machines with the same trouble. */
+/** Returns the closing summary of `exec`: on which machines the command failed and why, grouped by cause. */
 export function summariseOutcomes(outcomes: ReadonlyMap<string, Outcome>): string {
   const failed = [...outcomes].filter(([, outcome]) => outcome !== 0);
   if (failed.length === 0)

@@ -16,7 +16,7 @@ export const HISTORY_COMMAND: CommandDefinition = {
   run: history,
 };
 
-/** The last runs that changed something, newest first. */
+/** Prints the most recent runs that changed the cluster, newest first. */
 async function history(options: TerminalOptions): Promise<number> {
   const run = await prepareRunWithoutSql(await verbInputFromOptions('status', options), process.env);
   const { runs, unreached } = await readRunHistory(run);

@@ -46,7 +46,7 @@ export const IMPORT_COMMAND: CommandDefinition = {
 };
 
 interface ImportFromOptions extends ImportOptions, LookOptions {
-  /** An FE of a running cluster. */
+  /** The address of an FE of the running cluster to import. */
   readonly from?: string;
 }
 
@@ -66,13 +66,13 @@ async function importFrom(files: readonly string[], options: ImportFromOptions):
   const written = importRunningCluster(cluster, machines, ssh ? { user, port } : null);
   writeImportedFile(written, options);
   const { text } = written;
-  // A cluster may run with settings that the compiler warns of, and the person should know before the next step.
+  // Compile the imported file and print the warnings now: a running cluster may have settings that the compiler flags.
   const { diagnostics } = compile({ file: options.out, text, previous: null });
   if (diagnostics.length > 0) process.stderr.write(`\n${renderForTerminal(diagnostics, text, terminalColour())}`);
   return 0;
 }
 
-/** Asks the person to confirm unknown host keys. `trust` cannot do that yet, because it needs a cluster.yaml. */
+/** Asks the user to confirm unknown host keys. The `trust` command cannot be used here: it needs a cluster.yaml. */
 async function confirmUnknownHostKeys(addresses: readonly string[], options: LookOptions): Promise<KnownHosts> {
   const { knownHosts: file, sshPort: port } = options;
   const known = await readProjectAndUserKnownHosts(file);

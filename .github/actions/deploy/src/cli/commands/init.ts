@@ -65,7 +65,9 @@ export const INIT_COMMAND: CommandDefinition = {
 
 const CLUSTER = 'cluster.yaml';
 
-/** Writes a repository for one cluster. Keeps a cluster.yaml that is there, and writes over no other file. */
+/**
+ * Creates the files of a new repository for one cluster. Reuses an existing cluster.yaml, and never overwrites a file.
+ */
 async function init(folder: string, options: InitOptions): Promise<number> {
   const { action, workflows } = runningRelease();
   const own = readBytesIfExists(join(folder, CLUSTER));
@@ -75,7 +77,7 @@ async function init(folder: string, options: InitOptions): Promise<number> {
   const origin = await runningProgramOrigin();
   const files: TextsByPath = new Map([
     ...userOwnedStarterFiles(nameOf(text)),
-    // VS Code and the editors that were made from it set this in their terminals.
+    // Add editor settings only inside VS Code or one of its forks, which set TERM_PROGRAM in their terminals.
     ...(process.env['TERM_PROGRAM'] === 'vscode' ? vsCodeFiles() : []),
     ...Object.entries(workflows),
     ...Object.entries(action),
@@ -111,7 +113,7 @@ async function init(folder: string, options: InitOptions): Promise<number> {
 const size = (bytes: number): string =>
   bytes < 1000 ? `${bytes} B` : bytes < 1e6 ? `${Math.round(bytes / 1000)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
 
-/** @throws DeployError E_IN_THE_WAY if one of the files is there with another text */
+/** Returns the files that `folder` lacks. @throws DeployError E_IN_THE_WAY if one exists with different content */
 function missingFiles(folder: string, files: TextsByPath): (readonly [string, string])[] {
   const found = [...files].map(([path, text]) => ({ path, text, there: readBytesIfExists(join(folder, path)) }));
   const inTheWay = found.filter(({ text, there }) => there !== null && there.toString() !== text);
@@ -124,7 +126,10 @@ function missingFiles(folder: string, files: TextsByPath): (readonly [string, st
   return found.filter(({ there }) => there === null).map(({ path, text }) => [path, text]);
 }
 
-/** @throws DeployError E_CLUSTER_FILE with the errors of the cluster file */
+/**
+ * Compiles a cluster.yaml and returns the cluster's name.
+ * @throws DeployError E_CLUSTER_FILE after printing its errors
+ */
 function nameOf(text: string): string {
   const { clusterJson, diagnostics } = compile({ file: CLUSTER, text, previous: null });
   if (clusterJson !== null) return clusterJson.cluster;
@@ -206,7 +211,9 @@ function schemaFrom(top: string, text: string): string {
   return text.replaceAll(`./${SCHEMA_PATH}`, `../../${schema}`);
 }
 
-/** Compiles together with the other clusters, because they may use the same machines. */
+/**
+ * Throws if the new cluster file has errors. The check includes the other clusters, which may use the same machines.
+ */
 function checkCompiles(file: string, text: string): void {
   const { files, diagnostics } = compile({ file, text, previous: null, others: otherClusters(file) });
   if (files !== null) return;

@@ -46,15 +46,15 @@ const TRANSIENT_CODES = /^E_(UNREACHABLE|CONNECTION_LOST|CONNECTION_REFUSED_EARL
 /** A log on a machine. */
 interface LogSource {
   readonly machine: TargetMachine;
-  /** `starrocks-fe`; `fe` where no cluster.yaml names it. */
+  /** The service name, such as `starrocks-fe`. For a cluster without a cluster.yaml, the kind of node, such as `fe`. */
   readonly name: string;
-  /** Prints the log from a point on: `--tail LINES`, or `--since TIME`. */
+  /** Returns the shell command that follows the log. Its arguments set the start: `--tail LINES` or `--since TIME`. */
   readonly command: (from: string, value: string) => string;
 }
 
 /**
- * Prints new lines of all chosen logs until Ctrl-C, with machine and service before them. Goes on after a restart of a
- * node and after a lost connection.
+ * Prints new lines of all chosen logs until Ctrl-C, each prefixed with its machine and service. Continues after a node
+ * restarts, and reconnects after a lost connection.
  * @returns the exit code: 1 if no log could be read
  */
 async function followLogs(options: FollowOptions): Promise<number> {
@@ -69,7 +69,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
   setMaxListeners(0, ended.signal);
   const stop = () => ended.abort();
   process.once('SIGINT', stop).once('SIGTERM', stop);
-  // The reader has closed the pipe (`| head`).
+  // Also stop when standard output is closed, as by `| head`.
   process.stdout.once('close', stop);
   const redacted = createRedactor(
     options.address === undefined ? secretValuesToMask(await readDesiredState(options.generated), process.env) : [],
@@ -104,7 +104,7 @@ const declaredLogs = (machines: readonly TargetMachine[]): LogSource[] =>
 const logOf = (container: string) => (from: string, value: string) =>
   ['sh -c', shellQuote(minifyScript(followScript)), 'sh', ...[container, from, value].map(shellQuote)].join(' ');
 
-/** Where no cluster.yaml names the nodes, each machine is asked for those that run there. */
+/** Finds the logs of a cluster that has no cluster.yaml, by asking each machine which nodes run on it. */
 async function discoverLogs(machines: readonly TargetMachine[], options: FollowOptions): Promise<LogSource[]> {
   const addresses = machines.map(({ access }) => access.address);
   const { sshUser: user, sshPort: port } = options;
@@ -133,7 +133,7 @@ interface Reading {
   readonly reach: ConnectionPool;
   readonly signal: AbortSignal;
   readonly label: string;
-  /** Returns the line as it may be shown; null for one that is not wanted. */
+  /** Returns a log line with its secrets masked; null if `--grep` filters the line out. */
   readonly keep: (line: string) => string | null;
 }
 
@@ -143,7 +143,9 @@ const TIMED = /^(\d{4}-\d\d-\d\dT[\d:.]+Z) ?(.*)$/s;
 /** How many timestamps are kept, to drop the lines that Docker repeats after a reconnect. */
 const REMEMBERED_LINES = 20_000;
 
-/** @returns whether the log could be read */
+/**
+ * Prints one log's new lines until `signal` aborts, and reconnects when needed. Returns whether the log could be read.
+ */
 async function follow(source: LogSource, { reach, signal, label, keep }: Reading): Promise<boolean> {
   const seen = new Set<string>();
   let last = '';
@@ -194,7 +196,7 @@ async function follow(source: LogSource, { reach, signal, label, keep }: Reading
   }
 }
 
-/** Resolves shortly after the signal, so that a machine that hangs cannot keep this program running. */
+/** Resolves 500 ms after `signal` aborts. Waiting on it keeps a hanging machine from blocking the program's exit. */
 const aborted = (signal: AbortSignal): Promise<void> =>
   new Promise(done => {
     if (signal.aborted) done();
@@ -240,7 +242,7 @@ interface LogsOptions extends TerminalOptions, FollowOptions {
 
 /** Prints the last lines of the logs of the chosen hosts, or follows them. Secrets are redacted. */
 async function logs(options: LogsOptions): Promise<number> {
-  // Without cluster.yaml, only the running nodes say where their logs are.
+  // `--address` implies `--follow`, because only `followLogs` can find the logs of a cluster without a cluster.yaml.
   if (options.follow === true || options.address !== undefined) return followLogs(options);
   const wanted = options.grep?.toLowerCase() ?? '';
   const report = await runWithProgress('logs', options);

@@ -43,7 +43,7 @@ export const LOOK_COMMAND: CommandDefinition = {
 export interface LookOptions {
   /** StarRocks user. */
   readonly user: string;
-  /** False: only StarRocks is asked. */
+  /** False with `--no-ssh`: query only StarRocks, and do not log in to the machines. */
   readonly ssh: boolean;
   readonly sshUser: string;
   readonly sshPort: number;
@@ -73,8 +73,8 @@ async function look(address: string, options: LookOptions): Promise<number> {
 const exitCode = ({ findings }: ClusterAssessment): number => (findings.some(({ level }) => level === 'bad') ? 2 : 0);
 
 /**
- * Asks one FE for the cluster, and then each machine over SSH.
- * @param known returns the host keys of these machines
+ * Reads a cluster's members and state from one FE, and then inspects each of its machines over SSH.
+ * @param known returns the trusted host keys for the machines that the FE lists
  */
 export async function inspectCluster(
   address: string,
@@ -91,7 +91,10 @@ export async function inspectCluster(
   return { cluster, machines: options.ssh ? await overSsh(addresses, options, known) : {} };
 }
 
-/** Says what runs on a machine where no FE answers: a BE alone, or nodes that the cluster has dropped. */
+/**
+ * Improves the error for a closed FE port by naming the nodes that do run on that machine, such as a lone BE. Returns
+ * null for any other error, or if no node is found there.
+ */
 async function withoutLeader(
   error: unknown,
   host: string,

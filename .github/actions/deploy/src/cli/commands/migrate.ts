@@ -51,8 +51,9 @@ const textOf = (path: string): string | null => readBytesIfExists(path)?.toStrin
 const lines = (text: string): string[] => text.split('\0').filter(line => line !== '');
 
 /**
- * Makes a repository that was made from the template as small as one that `init` writes, and keeps all that its owner
- * added or changed. It commits nothing, so that `git diff` shows the result and `git restore` takes it back.
+ * Converts a repository that was created from the GitHub template to the smaller layout that `init` writes. Keeps
+ * everything that the owner added or changed. Commits nothing, so `git diff` shows the result and `git restore` undoes
+ * it.
  */
 async function migrate(options: MigrateOptions): Promise<number> {
   const release = runningRelease();
@@ -99,9 +100,9 @@ async function checkRepository(): Promise<void> {
 }
 
 /**
- * Compiles all clusters with this release, because the repository's own compiler is an older one and may accept more.
- * @returns the name of the first
- * @throws DeployError E_CLUSTER_FILE, after it has shown each line to change
+ * Checks that every cluster file compiles with this release. The repository's own, older compiler may accept more.
+ * @returns the name of the first cluster
+ * @throws DeployError E_CLUSTER_FILE, after printing the errors
  */
 function checkClusters(): string {
   const names = findClusters('.').map(({ file, generated }) => {
@@ -139,7 +140,7 @@ async function trackedFiles(): Promise<TextsByPath> {
   );
 }
 
-/** Returns those of the paths that were in the repository once. */
+/** Returns those of the given paths that appear in the git history. */
 async function deletedOf(paths: readonly string[]): Promise<Set<string>> {
   const found = await Promise.all(
     paths.map(async path => ((await quiet`git rev-list -1 HEAD -- ${path}`).stdout === '' ? [] : [path])),
@@ -212,13 +213,10 @@ function moveSchema(path: string): void {
   if (moved !== text) writeFileAtomically(path, Buffer.from(moved, 'latin1'));
 }
 
-/**
- * Brings package-lock.json in step with package.json, so that `npm ci` works. npm asks its registry only for new
- * packages.
- */
+/** Updates package-lock.json to match package.json, so that `npm ci` works. Only new packages need the npm registry. */
 async function lockPackages(): Promise<void> {
   if (!existsSync('package.json')) return;
-  // npm gives its own settings to programs that it starts, and this is another folder and command.
+  // Drop the npm_* variables of the `npm run` that started this program: they describe another folder and command.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('npm_')));
   const npm = $({ quiet: true, nothrow: true, env });
   const locked =

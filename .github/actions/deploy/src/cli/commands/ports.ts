@@ -82,13 +82,13 @@ async function ports(options: PortsOptions): Promise<number> {
   return code;
 }
 
-/** A machine on which nothing of the cluster was ever started, and its TCP ports on which some program listens. */
+/** A machine that has never been deployed to, with the TCP ports that are already in use there. */
 interface NewMachinePorts {
   readonly host: CompiledHost;
   readonly taken: ReadonlySet<number>;
 }
 
-/** The port conflicts of a deployed machine. Its nodes keep their ports, so the other program has to move. */
+/** The port conflicts on a deployed machine. Deployed nodes cannot change ports, so the conflicting program has to. */
 interface DeployedMachinePorts {
   readonly problems: readonly Problem[];
 }
@@ -135,7 +135,7 @@ interface Wanted {
  */
 export function chooseFreePorts(cluster: ClusterJson, fresh: readonly NewMachinePorts[]): Wanted {
   const carriers = fresh.filter(({ host }) => host.fe !== null);
-  // All FEs share their ports, so none can move once one FE is deployed.
+  // All FEs must use the same ports, so no FE port can change once any FE is deployed.
   const fixed = carriers.length < cluster.hosts.filter(host => host.fe !== null).length;
   const used = new Set(cluster.hosts.flatMap(host => host.be.flatMap(portsOf)));
   const others = new Set(cluster.hosts.flatMap(host => portsOf(host.fe)));
@@ -191,16 +191,19 @@ const fixedPort = (name: string, port: number, host: string): DeployError =>
     hint: 'Stop the program that uses it there, or give that machine no FE (`fe: none`).',
   });
 
-/** The cluster file with other ports, and the places in it where a person has to write them. */
+/**
+ * The text of cluster.yaml after new ports were written into it. `unplaced` lists the hosts (or `defaults`) whose ports
+ * could not be written automatically, so the user has to edit them.
+ */
 interface RewrittenClusterFile {
   readonly text: string;
   readonly unplaced: readonly string[];
 }
 
 /**
- * Returns the cluster file with these ports, after compiling it to check that the edit worked.
- * @param before what the file compiles to now
- * @param conf returns the lines of its conf files
+ * Returns the text of cluster.yaml with the `wanted` ports written in. Compiles the result to verify the edit.
+ * @param before the compiled cluster before the edit
+ * @param conf returns the text of the conf files that were compiled before the edit
  * @throws DeployError E_NOT_WRITTEN
  */
 export function withChangedPorts(

@@ -52,7 +52,7 @@ interface RestoreOptions extends TerminalOptions {
   readonly metadata?: boolean;
 }
 
-/** Restores `what`. Without it, shows what the backups hold. */
+/** Restores the table or database that `what` names. If `what` is not given, lists the contents of the backups. */
 async function restoreWhat(what: string | undefined, options: RestoreOptions): Promise<number> {
   if (options.metadata === true && what !== undefined)
     throw misused('The metadata is of the whole cluster.', `Leave out ${what}.`);
@@ -71,7 +71,7 @@ async function restoreData(what: string, options: RestoreOptions): Promise<numbe
   // replaces nothing; a swap needs its own confirmation that names the table.
   const isAsked = canAsk() && options.yes !== true && options.json !== true;
   if (report.beside === undefined || !isAsked) return exitCodeOfReport(report);
-  // The restore has succeeded, also if the person wants no swap.
+  // Declining the swap does not fail the command, because the restore itself has succeeded.
   return (await swap(report.beside, options)) === 1 ? 1 : exitCodeOfReport(report);
 }
 

@@ -26,7 +26,10 @@ interface ReviewOptions {
   readonly base: string;
 }
 
-/** Shows what a deploy would do if the machines match a commit. @returns 0 no change, 1 refused, 2 changes */
+/**
+ * Prints what a deploy would do, assuming that the machines run what the commit `base` declares.
+ * @returns the exit code: 0 if nothing would change, 1 if the deploy would be refused, 2 if something would change
+ */
 async function reviewInTerminal({ base, generated, knownHosts }: ReviewOptions): Promise<number> {
   const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
   const { found } = await reviewAgainstCommit(stdout.trim() || base, { generated, knownHosts });

@@ -49,14 +49,14 @@ interface SqlOptions extends ClusterAccessOptions {
 /** How long to wait for an election, in milliseconds. */
 const ELECTION_TIMEOUT_MS = 30_000;
 
-/** The timeout for an FE that no cluster.yaml describes. */
+/** The connection and login timeout with `--address`, where no cluster.yaml provides one. */
 const LIMIT_MS = 10_000;
 
 /**
- * Runs statements on the leader: those of the command line, else those of standard input. In a terminal, a person types
- * them.
- * @returns the exit code: 1 if a statement failed, and no later one ran
- * @throws DeployError E_SQL_SCRIPT before anything is sent
+ * Runs SQL statements on the leader FE. They come from the command line or else from standard input. If that is a
+ * terminal, opens an interactive prompt.
+ * @returns the exit code: 1 if a statement failed, in which case the remaining ones are skipped
+ * @throws DeployError E_SQL_SCRIPT for a malformed script, before anything is sent
  */
 async function sql(words: readonly string[], options: SqlOptions): Promise<number> {
   const isPrompt = words.length === 0 && process.stdin.isTTY === true;
@@ -111,7 +111,7 @@ interface Site {
   readonly name: string;
   readonly ways: FeRoutes;
   readonly user: string;
-  /** Environment variable with the password; undefined for the usual one. */
+  /** The environment variable that holds the password; undefined means STARROCKS_PASSWORD. */
   readonly variable: string | undefined;
   readonly timeoutMs: number;
   readonly reach: ConnectionPool | null;
@@ -145,9 +145,9 @@ async function siteOf(options: SqlOptions): Promise<Site> {
 const LOST = '\ufffd';
 
 /**
- * Reads a whole script before its first statement is sent. The last statement needs no semicolon.
- * @param script the bytes of standard input, or the words of the command line
- * @throws DeployError E_SQL_SCRIPT if characters would be lost, or if a quote, a comment or a `$$` body has no end
+ * Splits a SQL script into statements, and validates all of it before any is sent. The last one needs no semicolon.
+ * @param script the bytes of standard input, or the text from the command line
+ * @throws DeployError E_SQL_SCRIPT if the text cannot be decoded, or if a quote, a comment or a `$$` body is not closed
  */
 export function parseSqlScript(script: Uint8Array | string): readonly TypedStatement[] {
   const text = `${typeof script === 'string' ? checkedWords(script) : decoded(script)}\n;`;
@@ -183,7 +183,7 @@ function decoded(bytes: Uint8Array): string {
 const refused = (message: string, hint: string): DeployError =>
   new DeployError({ code: 'E_SQL_SCRIPT', message: `${message} Nothing was sent.`, hint });
 
-/** `table` for a person, the others for programs. */
+/** How query results are printed: `table` is for people, `tabs` and `json` are for programs. */
 export type SqlOutputFormat = 'table' | 'tabs' | 'json';
 
 type Row = readonly SqlValue[];
@@ -292,7 +292,7 @@ function runSqlPrompt(session: LeaderSession, name: string): Promise<number> {
         let cancelling: Promise<void> | undefined;
         running = cancelled;
         const done = runAndPrintStatement(session, statement, 'table', cancelled.signal).catch(error => {
-          // If StarRocks does not cancel the statement, the session is closed, which throws.
+          // After Ctrl-C, a DeployError only means that the session was closed because StarRocks ignored the cancel.
           const isCut = cancelled.signal.aborted && error instanceof DeployError;
           process.stdout.write(isCut ? 'Cancelled.\n' : sqlErrorText(error));
         });

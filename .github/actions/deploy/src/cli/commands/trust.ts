@@ -27,7 +27,8 @@ export const TRUST_COMMAND: CommandDefinition = {
       .option('--identity <file>', 'private key for bastions; default: as for every other command')
       .option('--yes', 'do not ask, because you have compared the fingerprints'),
   run: (options: TrustOptions & { readonly cluster: string }, command: Command) => {
-    // With `--generated` but no `--cluster`, the folder need not match the cluster.yaml here.
+    // Check that generated/ is up to date, unless the user gave `--generated` without `--cluster`: that folder may
+    // belong to another cluster.yaml.
     const isTyped = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
     return trustHostKeys(
       isTyped('generated') && !isTyped('cluster') ? options : { ...options, freshFor: options.cluster },
@@ -37,7 +38,7 @@ export const TRUST_COMMAND: CommandDefinition = {
 
 export interface TrustOptions {
   readonly generated: string;
-  /** The cluster file that `generated` must be compiled from, if it is there. */
+  /** A cluster.yaml with which `generated` must be up to date. The check is skipped if that file does not exist. */
   readonly freshFor?: string;
   readonly knownHosts: string;
   /** The private key, which is used only to log in to bastions. */
@@ -75,7 +76,10 @@ export async function trustHostKeys(options: TrustOptions): Promise<number> {
   return [first, second].some(one => one === 'incomplete' || one === 'refused') ? 1 : 0;
 }
 
-/** `incomplete`: some machine did not show its key. `refused`: the person said no. */
+/**
+ * The result of collecting host keys. `only shown`: nobody was there to confirm them. `refused`: the user said no.
+ * `incomplete`: some machine did not send its key.
+ */
 type Learnt = 'written' | 'only shown' | 'refused' | 'incomplete';
 
 async function learnBehind(

@@ -29,7 +29,10 @@ export const UPDATE_COMMAND: CommandDefinition = {
   run: update,
 };
 
-/** The `update` of every other release calls this command, so its name and the form of its output must stay. */
+/**
+ * The hidden command that prints this release's files as JSON. The `update` command of other releases calls it, so its
+ * name and output format must not change.
+ */
 export const RELEASE_FILES_COMMAND: CommandDefinition = {
   name: 'release-files',
   summary: '',

@@ -12,24 +12,30 @@ import type { DesiredState } from '../../remote/repository/desired-state.ts';
 import { containerDifferences, spillFolderDifference } from './container-differences.ts';
 
 /**
- * Matches the keys that the comparison ignores. This tool decides where logs go and how they roll, so a difference
- * there must not prevent the adoption of a cluster.
+ * Matches the conf keys that are ignored when a manually started container is compared with cluster.yaml. This tool
+ * decides where logs go and how they roll, so a difference there must not keep it from taking over a cluster.
  */
 const IGNORED_KEY =
   /^(sys_log_|audit_log_|internal_log_|big_query_log_|dump_log_|profile_log_|log_roll_|LOG_DIR|DATE|JAVA_OPTS|JAVA_HOME)/;
 
-/** How long an FE keeps its logs: if the user has set this, the new container must not delete them sooner. */
+/**
+ * Matches the keys that set how long an FE keeps its logs. A value that the user has set is compared, so that the new
+ * container does not delete logs sooner.
+ */
 const LOG_RETENTION_KEY = /_log_(delete_age|roll_num|roll_interval)$|^(profile_)?log_roll_size_mb$/;
 
-/** The key of the spill folder. Its value is a path in the container, which says little without the mounts. */
+/**
+ * The be.conf key of the folder to which queries spill. Its value is a path inside the container, so it is compared
+ * separately, through the container's mounts.
+ */
 const SPILL_KEY = 'spill_local_storage_dir';
 
-/** Options such as the garbage collector and the JVM's log. Replacing them with ours does no harm. */
+/** Matches JVM options that can be replaced with ours without harm, such as the garbage collector and the JVM's log. */
 const HARMLESS_JVM_OPTION = /^-(Xm[ns]|Xss|Xlog|XX:(\+Use\w+GC$|ErrorFile=)|Dlog4j2\.formatMsgNoLookups=)/;
 
 /**
- * Compares the conf of hand-made containers with the compiled one, value by value, with variables filled in, and the
- * settings of the containers themselves.
+ * Records for each manually started container how it differs from the container that a deploy would create. Compares
+ * the conf files value by value, with variables expanded, and the containers' Docker settings.
  */
 export function withConfDifferences(desired: DesiredState, world: World): World {
   const backends = desired.cluster.hosts.flatMap(({ be }) => be.filter(one => !isComputeService(one))).length;
@@ -48,7 +54,7 @@ export function withConfDifferences(desired: DesiredState, world: World): World 
   return { ...world, hosts: Object.fromEntries(hosts) };
 }
 
-/** Names of the variables that the next container gets from the run. */
+/** Returns the names of the environment variables through which a deploy passes secrets to this service. */
 const secretNames = ({ cluster }: DesiredState, address: string, name: string): readonly string[] =>
   cluster.hosts
     .filter(host => host.address === address)
@@ -88,16 +94,22 @@ function confDifferences(
   ];
 }
 
-/** Only the next deploy has the values of `fe_secrets` and `be_secrets`. */
+/**
+ * Whether a compiled conf value stands for a secret from `fe_secrets` or `be_secrets`. Such a value cannot be compared,
+ * because only a deploy has the secret.
+ */
 const isSecretPlaceholder = (value = ''): boolean => value.startsWith('${SECRET_');
 
-/** Hides secrets, because more people read reports than the conf files on the machines. */
+/**
+ * Returns a conf value for a report, or the words `a secret`: more people read reports than the machines' conf files.
+ */
 const maskedValue = (key: string, conf: ReadonlyMap<string, string>): string =>
   conf.has(key) && holdsSecret(key, conf.get(key) ?? '') ? 'a secret' : (conf.get(key) ?? 'unset');
 
 /**
- * Returns the JVM options that only the found conf has, such as those of Kerberos, agents and opened packages. Leaves
- * out the heap of an FE, and options that can be dropped without harm.
+ * Returns the JVM options that an existing node's conf (`found`) has and the compiled conf (`wanted`) lacks, such as
+ * those for Kerberos, agents and opened packages. Leaves out the heap size of an FE, and options that can be dropped
+ * without harm.
  */
 export function extraJvmOptions(
   kind: 'fe' | 'be',
@@ -157,17 +169,18 @@ export function isEquivalentSetting(
   { kind, release, address, backends }: SettingContext,
 ): boolean {
   if (found === wanted || FOLDER_KEYS.has(key)) return true;
-  // The deploy itself drops a BE after its drain, so StarRocks need not.
+  // This setting makes no difference: a deploy drops a decommissioned BE itself, whether or not StarRocks would.
   if (key === 'drop_backend_after_decommission') return true;
-  // If the user has not chosen a value, the node loses nothing when it takes ours at its next restart.
+  // This tool tunes some settings to make restarts smoother. They count as equal if the user has left them at their
+  // default, because the node then loses nothing by taking our value.
   if (wanted !== undefined && wanted === RESTART_SETTINGS.get(key))
     return found === undefined || found === settingDefault(kind, key, release);
   // A node that is registered by name uses the address of that name, whatever the networks are.
   if (key === 'priority_networks' && isNameAddress(address)) return true;
-  // Without networks, a node takes an IPv4 address.
+  // Without `priority_networks` a node picks an IPv4 address. With it, one of the networks must contain the address.
   if (key === 'priority_networks')
     return found === undefined ? !isIpv6(address) : found.split(';').some(one => networkContains(one, address));
-  // With fewer BEs than replicas, no table can be created, so the higher number has no use.
+  // A replica count above the number of BEs counts as equal to that number, because no table could be created with it.
   if (key === 'default_replication_num' && Math.min(Number(found ?? 3), backends) === Number(wanted)) return true;
   if (found !== undefined && wanted !== undefined) return false;
   const only = found ?? wanted ?? '';

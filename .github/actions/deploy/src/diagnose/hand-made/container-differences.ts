@@ -4,7 +4,7 @@ import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import type { HandMadeContainer } from '../../planner/world/world.ts';
 
-/** Labels for the keys of `ulimits` that this tool has no default for. */
+/** How reports name the `ulimits` of cluster.yaml for which this tool sets no default. */
 const LIMITS = { core: 'limit on core files', memlock: 'limit on locked memory', stack: 'limit on stacks' };
 
 /** The part of a service in the compiled docker-compose.yml that its user has written into cluster.yaml. */
@@ -19,10 +19,10 @@ interface ComposeService {
 }
 
 /**
- * Compares a hand-made container with the compiled one, one clause for each difference. The clauses have no values of
- * environment variables, because some are secrets.
- * @param compose the compiled docker-compose.yml
- * @param secrets names of the environment variables that the next deploy brings
+ * Returns a phrase for each difference between a manually started container and the one that a deploy would create. The
+ * phrases never quote the values of environment variables, because some are secrets.
+ * @param compose the text of the compiled docker-compose.yml
+ * @param secrets names of the environment variables through which a deploy passes secrets
  */
 export function containerDifferences(
   hand: HandMadeContainer,
@@ -51,7 +51,10 @@ export function containerDifferences(
   ];
 }
 
-/** @param command the compiled one, which names the user behind its script */
+/**
+ * Returns a phrase if the existing container runs as another user than its replacement would.
+ * @param command the new container's command, in which the user id follows the path of as-user.sh
+ */
 function userDifference(is = 'root', command: readonly string[]): string[] {
   const wanted = command[command.findIndex(word => word.endsWith('/as-user.sh')) + 1] ?? '';
   const next = /^\d+(:\d+)?$/.test(wanted) ? wanted : 'root';
@@ -59,7 +62,7 @@ function userDifference(is = 'root', command: readonly string[]): string[] {
   return first(is) === first(next) ? [] : [`it runs as the user ${is}, and the next one as ${next}: see \`run_as\``];
 }
 
-/** Paths on the machine by path in the container. */
+/** Returns the mounts of a Compose service, as a map from the path in the container to the path on the machine. */
 const mountsOf = ({ volumes = [] }: ComposeService): ReadonlyMap<string, string> =>
   new Map(
     volumes.map(volume => {
@@ -69,7 +72,10 @@ const mountsOf = ({ volumes = [] }: ComposeService): ReadonlyMap<string, string>
     }),
   );
 
-/** Mounts that this program makes itself. They need no comparison here: adoption compares the data folders. */
+/**
+ * Matches the container paths that this tool mounts itself. They are not reported as lost mounts; the data folders
+ * among them are compared separately when the container is taken over.
+ */
 const MANAGED_MOUNT =
   /^\/opt\/starrocks\/(fe|be|cn)(\/(meta|log|plugins|spill|storage(-\d+)?|conf(\/(fe|be|cn)\.conf)?))?$|^\/etc\/hosts$/;
 
@@ -78,7 +84,8 @@ function lostMounts(
   wanted: ReadonlyMap<string, string>,
   kind: 'fe' | 'be',
 ): string[] {
-  // Folders of data, logs and spilled data have keys of their own.
+  // Mounts of the data, log and spill folders that the conf names are not lost: cluster.yaml has separate keys for
+  // them.
   const folders = (conf ?? '').match(/^\s*(storage_root_path|\w+_dir)\s*=.*$/gm)?.join('\n') ?? '';
   const named = [conf ?? '', ...Object.values(env)].join('\n');
   const lost = Object.entries(mounts).filter(
@@ -91,7 +98,10 @@ function lostMounts(
   });
 }
 
-/** Compares `name:address` with the `address name` that the compiled command hands to its script. */
+/**
+ * Returns a phrase that lists the container's extra /etc/hosts entries (`name:address`) that its replacement would
+ * lack. The replacement gets its entries as `address name` arguments of its command.
+ */
 function lostHostNames(given: readonly string[], command: readonly string[]): string[] {
   const wanted = new Set(command);
   const lost = given.filter(entry => {

@@ -43,9 +43,9 @@ import {
 } from './starrocks/unfinished-backup.ts';
 
 /**
- * Copies the databases into the bucket that cluster.yaml names, along with the FE metadata and the definitions that
- * StarRocks' snapshots omit. The manifest is written last, so an interrupted run leaves no backup; the next run
- * completes it.
+ * Backs up the cluster into the bucket that cluster.yaml names: the databases, the FE metadata, and the users, grants
+ * and views that StarRocks' snapshots omit. A backup counts only once its manifest is written, which happens last. If
+ * the run is interrupted before that, the next run completes the backup.
  * @throws DeployError for a problem that a person must fix first
  */
 export const backUp = async (...asked: Parameters<typeof prepareRun>): Promise<RunReport> =>
@@ -60,8 +60,8 @@ export function runBackup(options: RunOptions, means?: BackupRunOverrides): Prom
 /** A resumed backup counts as today's backup only if it was begun at most this long ago. */
 const FRESH_MS = 12 * 3_600_000;
 /**
- * After completing a resumed backup, a run waits for its second, new backup only until the run is this old. GitHub ends
- * the workflow's job after 350 minutes.
+ * The time, counted from the start of the run, after which it stops waiting for a second backup. A run may start a
+ * second backup after it has completed an interrupted one. GitHub ends the workflow's job after 350 minutes.
  */
 const MAX_RUN_MS = 5 * 3_600_000;
 
@@ -99,7 +99,7 @@ async function resumeBackup(
 }
 
 /**
- * Announces the steps of the backup.
+ * Adds the planned steps of the backup to the run's report.
  * @returns whether the backup needs a test restore
  */
 async function planBackup(run: BackupOrRestoreRun, { databases, chosen }: BackupScope): Promise<boolean> {
@@ -124,7 +124,11 @@ interface BackupInProgress {
   readonly saveMetadata: Awaited<ReturnType<typeof beginMetadataBackup>>;
 }
 
-/** @param earlier an interrupted backup to resume. It keeps its name and its definitions, which match its snapshots */
+/**
+ * Starts or resumes a backup: writes its progress record, asks for a metadata image, and prepares the copying.
+ * @param earlier an interrupted backup to resume. It keeps its name, and the users, grants and views that it saved,
+ * because those match its snapshots
+ */
 async function beginBackup(
   run: BackupOrRestoreRun,
   task: BackupScope,
@@ -213,7 +217,7 @@ async function saveMetadataAndManifest(
   return finalizeBackup(run, { name: note.name, repository, missing, ...saved, ...(chosen && { chosen }) }, copies);
 }
 
-/** Whether the resumed backup is too old, or lacks tables that exist now, so that a new one is needed too. */
+/** Whether a new backup is needed after a resumed one, because that one is too old or lacks tables that exist now. */
 async function isOutdated(
   run: BackupOrRestoreRun,
   earlier: UnfinishedBackup,
@@ -232,11 +236,12 @@ async function isOutdated(
 }
 
 /**
- * Begins a new backup after completing a resumed one. This way, a cluster whose copy takes longer than a run still gets
- * one backup from each run.
+ * Starts a new backup after the run has completed an interrupted one. If copying takes longer than a run may last, the
+ * next run completes the new backup, so that each run still produces one backup.
  */
 async function backUpAgain(run: BackupOrRestoreRun, repository: string): Promise<void> {
-  // Hours may have passed, so read the cluster's state again. `observe` would end the SQL connection; close it first.
+  // Read the cluster's state again, because hours may have passed. Close the SQL connection first, because `observe`
+  // reconnects to the machines and would break it.
   run.connected.sql.close();
   await run.observe();
   const task = await readBackupScope(run);
@@ -327,7 +332,7 @@ async function findInterruptedBackup(run: BackupOrRestoreRun, task: BackupScope)
       one.cluster_id === run.clusterId &&
       coversDatabases(one.chosen, task.chosen) &&
       coversDatabases(task.chosen, one.chosen);
-    // Leave a progress record without a snapshot alone: it may belong to a run that is just starting.
+    // A backup that has no snapshot yet is not a candidate for resuming: another run may be just starting it.
     const isCandidate = isSame && Object.keys(one.snapshots).length > 0;
     const isOver =
       isTooOldToResume(one, run.started) || (await bucket.find(`${one.name}/${BACKUP_OBJECTS.manifest}`)) !== null;
@@ -337,7 +342,10 @@ async function findInterruptedBackup(run: BackupOrRestoreRun, task: BackupScope)
   return null;
 }
 
-/** Adds the databases that were dropped or emptied since the backup began: its snapshots may hold their last rows. */
+/**
+ * Adds the databases that were dropped or emptied since an interrupted backup began to the databases to copy. The
+ * snapshots of that backup may hold the last copy of their rows.
+ */
 function withDroppedDatabases(task: BackupScope, { snapshots }: UnfinishedBackup): BackupScope {
   const begun = Object.entries(snapshots).map(([name, { id }]) => ({ name, id }));
   const dropped = begun.filter(({ name }) => !task.databases.some(one => one.name === name));
@@ -358,7 +366,10 @@ async function hasSnapshot(
   return false;
 }
 
-/** Returns a sentence for each definition that the interrupted run could not read; its report may have gone unseen. */
+/**
+ * Returns a sentence for each user, grant, view or setting that an interrupted backup run could not read. The run that
+ * resumes the backup repeats them, because the first report may have gone unseen.
+ */
 async function unreadDefinitionNotes(
   { connected: { bucket } }: BackupOrRestoreRun,
   { name }: UnfinishedBackup,
@@ -368,7 +379,8 @@ async function unreadDefinitionNotes(
 }
 
 /**
- * Saves the definitions that StarRocks' snapshots omit. Nothing else may use the SQL session meanwhile.
+ * Writes the users, grants, views and settings into the backup, because StarRocks' snapshots omit them. Nothing else
+ * may use the SQL session meanwhile.
  * @param name the backup's name
  */
 async function saveDefinitions(run: BackupOrRestoreRun, name: string): Promise<void> {

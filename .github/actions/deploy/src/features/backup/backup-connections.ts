@@ -11,7 +11,10 @@ import { ClusterSql } from './starrocks/cluster-sql.ts';
 /** How long SQL statements are retried. A leader election takes up to 50 s, and an FE's restart about as long. */
 const GAP = { limitMs: 120_000, pauseMs: 1000 };
 
-/** The machines, the SQL session and the bucket of a backup or restore. It reconnects, because the work takes hours. */
+/**
+ * Holds the SSH connections, the SQL session and the bucket that a backup or restore uses. It can reconnect, because
+ * connections may break during hours of work.
+ */
 export class BackupConnections {
   readonly settings: VolumeSettings;
   readonly machines: ClusterMachines;
@@ -57,12 +60,14 @@ export class BackupConnections {
 }
 
 /**
- * Pauses between retries of a bucket request. They total two minutes: less than the work that a failure would waste.
+ * The pauses between retries of a failed bucket request. They add up to two minutes, which is cheaper than repeating a
+ * failed backup or restore.
  */
 const RETRY_PAUSES_MS = [100, 300, 900, 3000, 9000, 20_000, 30_000, 30_000, 30_000];
 
 /**
- * Returns the settings and the bucket of this run's backups: those of cluster.yaml, or those of another cluster.
+ * Opens the bucket that holds the backups, and returns it with its settings. The location comes from cluster.yaml,
+ * unless the user has named another cluster's backups as `source`.
  * @throws DeployError if cluster.yaml names no location for backups
  */
 function openBackupLocation(

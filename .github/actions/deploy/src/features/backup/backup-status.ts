@@ -42,7 +42,8 @@ export async function checkBackupStatus(
     const { good, flawed } = backupHealth(await owned(found, machines), backup.databases);
     const all = good.map(one => ({ begun: backupStartTime(one), proven: one.proven }));
     const now = new Date();
-    // Do not ask for a test restore on object storage: StarRocks restores a cluster snapshot only as a whole.
+    // Do not report a missing test restore for a shared-data cluster. StarRocks restores such a cluster only as a
+    // whole, so no sample can be tested.
     const isDue = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
     const findings = [
       ...(flawed === null ? [] : [flawedBackupDeviation(flawed.backup.name, flawed.flaw)]),

@@ -44,11 +44,11 @@ export class BackupOrRestoreRun {
   readonly notes: string[] = [];
   /** Sentences about work that is left for a person. If there are any, the run's outcome is `differs`. */
   readonly undone: string[] = [];
-  /** Sentences about things that are not urgent. */
+  /** Remarks for the report that need no immediate action. */
   readonly advice: string[] = [];
-  /** The result in one clause. */
+  /** The run's result in one clause, such as `backed up 2 databases with 9 tables to …`. */
   headline = '';
-  /** The question that asks for confirmation; null for the command's usual question. */
+  /** The question with which the user is asked to confirm this run; null to use the command's default question. */
   question: string | null = null;
   /** The table next to which this run has restored a copy, as `sales.orders`. */
   beside: string | null = null;
@@ -56,7 +56,7 @@ export class BackupOrRestoreRun {
   readonly checked = new Set<string>();
   readonly #steps = new TaskSteps();
   #rows: ClusterRows | null = null;
-  /** The repository that this run has made for the backups of another cluster. */
+  /** The name of the StarRocks repository that this run has created to read another cluster's backups, if any. */
   #borrowed: string | null = null;
 
   constructor(
@@ -69,8 +69,9 @@ export class BackupOrRestoreRun {
   }
 
   /**
-   * Waits for the work and returns the report. Problems go into the report; only bugs in this program are thrown.
-   * @param interrupted the problem to report if the run is cancelled and the work does not end
+   * Waits for `work`, closes all connections, and returns the run's report. Expected failures go into the report; only
+   * bugs in this program are thrown.
+   * @param interrupted the problem to report if the run is cancelled and `work` does not end
    */
   async report(work: Promise<void>, interrupted: ConstructorParameters<typeof DeployError>[0]): Promise<RunReport> {
     const { signal, secrets, dryRun } = this.options;
@@ -95,7 +96,10 @@ export class BackupOrRestoreRun {
     }
   }
 
-  /** Drops the repository for another cluster's bucket, because StarRocks keeps a repository's keys in its metadata. */
+  /**
+   * Drops the StarRocks repository that this run created to read another cluster's backups. Otherwise the keys of that
+   * cluster's bucket would stay in the FE metadata.
+   */
   async #forgetSource(): Promise<void> {
     if (this.#borrowed === null || this.options.signal.aborted) return;
     const statement = `DROP REPOSITORY ${sqlName(this.#borrowed)}`;
@@ -155,7 +159,7 @@ export class BackupOrRestoreRun {
   async openRepository(): Promise<string> {
     const { settings, sql, bucket } = this.connected;
     const { mode, source, desired } = this.options;
-    // A restore has read the bucket already, and needs no write access.
+    // Skip the write test for a restore: it needs no write access, and has already read from the bucket.
     if (mode !== 'restore') await this.tryBucket();
     const name = repositoryName(source?.cluster ?? desired.cluster.cluster);
     await this.underLock(() => recreateRepository(sql, name, settings, bucket.isByPath));
@@ -172,7 +176,7 @@ export class BackupOrRestoreRun {
     return clusterIdentity(this.#rows?.frontends ?? null, this.connected.hosts);
   }
 
-  /** ClusterId of SHOW FRONTENDS; '' before `observe`. */
+  /** The cluster's id, from the ClusterId column of SHOW FRONTENDS; '' until `observe` has run. */
   get clusterId(): string {
     return this.#rows?.frontends[0]?.cluster_id ?? '';
   }
@@ -187,7 +191,7 @@ export class BackupOrRestoreRun {
     return this.#holders().length;
   }
 
-  /** @throws DeployError E_STORAGE if an FE cannot write there */
+  /** Tests that the machine of an FE can write to the bucket. @throws DeployError E_STORAGE if it cannot */
   async tryBucket(): Promise<void> {
     const { machines, settings } = this.connected;
     this.doing('trying the bucket');
@@ -196,7 +200,7 @@ export class BackupOrRestoreRun {
     if (ask !== undefined) await checkStorage(ask, settings, { key: 'backup', timeoutMs });
   }
 
-  /** @param name of the object in the bucket */
+  /** Writes `value` as JSON to the object `name` in the bucket. */
   async writeJson(name: string, value: unknown): Promise<void> {
     await this.connected.bucket.write(name, `${JSON.stringify(value, null, 1)}\n`);
   }
@@ -237,9 +241,9 @@ export class BackupOrRestoreRun {
   }
 
   /**
-   * Runs `work` under the cluster's lock, so that no deploy runs meanwhile. A later deploy waits for any StarRocks job
-   * that `work` has started.
-   * @param touched machines that the work changes
+   * Runs `work` while holding the cluster's lock, so that no deploy runs meanwhile. A StarRocks job that `work` starts
+   * may outlast the lock, but a later deploy waits for such a job.
+   * @param touched the addresses of the machines that `work` changes
    */
   async underLock<T>(work: () => Promise<T>, touched: readonly string[] = []): Promise<T> {
     const { connected, options } = this;
@@ -270,7 +274,8 @@ const BEFORE_LOCK = {
 export const utcMinuteText = (iso: string): string => `${iso.slice(0, 16).replace('T', ' ')} UTC`;
 
 /**
- * Prepares a run that always covers the whole cluster, and rejects a choice of hosts.
+ * Builds the options of a backup or restore run. Fails if the user has selected hosts, because such a run always covers
+ * the whole cluster.
  * @throws DeployError for a problem that a person must fix first
  */
 export async function prepareWholeClusterRun(

@@ -12,18 +12,21 @@ import {
 } from './starrocks/manifest.ts';
 import { checkBackupFolder, checkSnapshotFiles } from './starrocks/snapshot-files.ts';
 
-/** Snapshots that are listed at the same time. */
+/** How many snapshots have their files listed in parallel. */
 const PARALLEL_LISTINGS = 4;
 
 /** The faults that a check has found in a backup. */
 interface Faults {
   /** Faults in the data. `of` names the table or database that cannot be restored, as `sales.orders`. */
   readonly data: readonly { readonly of: string; readonly why: string }[];
-  /** Faults in the objects that this program wrote itself, one clause each. */
+  /** Faults in the backup's own records, such as its manifest and file lists. Each is a clause for a message. */
   readonly others: readonly string[];
 }
 
-/** @param wanted the tables to check, by database; null for a whole database */
+/**
+ * Finds the files of a backup that are missing from the bucket or have changed.
+ * @param wanted the tables to check, by database; null for a whole database
+ */
 async function findFaults(
   run: BackupOrRestoreRun,
   backup: BackupManifest,
@@ -61,8 +64,8 @@ function faultsText({ data, others }: Faults): string | null {
 }
 
 /**
- * Checks that the bucket has all files of a backup, and sets or clears the backup's damage mark. Newly found damage is
- * added to the run's problems.
+ * Checks that the bucket has all files of a backup, and writes or removes the object that marks the backup as damaged.
+ * Newly found damage is added to the run's problems.
  * @returns the backup with its current damage
  */
 export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup): Promise<Backup> {
@@ -144,13 +147,13 @@ export async function otherBackupHint(run: BackupOrRestoreRun, backup: BackupMan
 }
 
 /**
- * Records in the bucket that a restore of this backup returned wrong data. The mark is permanent.
+ * Marks a backup as damaged for good, because a restore from it returned wrong data. The mark is stored in the bucket.
  * @param why the reason, as a clause for messages
  */
 export const markDamaged = (run: BackupOrRestoreRun, name: string, why: string): Promise<void> =>
   writeDamageMark(run, name, { why, by: 'restore' });
 
-/** Stores a backup's damage mark in the bucket. If the bucket refuses the write, the report gets a note. */
+/** Writes the object that marks a backup as damaged. If the bucket refuses the write, the report gets a note. */
 async function writeDamageMark(run: BackupOrRestoreRun, name: string, damage: BackupDamage): Promise<void> {
   if (run.isReadOnly || run.options.dryRun) return;
   try {

@@ -4,12 +4,12 @@ import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { type Backup, coversDatabases, isManifestLost } from './starrocks/manifest.ts';
 
 /**
- * Returns the backup that the user asks for. Without a name, that is this cluster's newest. If this cluster has none,
- * as after the loss of all machines, it is the newest of the only other cluster that has backups there, and the run
- * says so.
+ * Returns the backup to restore from: the one named `from`, or else this cluster's newest. A cluster that was rebuilt
+ * after the loss of all machines has no backups of its own. If exactly one other cluster of the same name has backups
+ * in the bucket, its newest is then chosen, and the report says so.
  * @param from the backup's name; '' for the newest
- * @param among selects suitable backups; by default those with all databases that cluster.yaml chooses
- * @throws DeployError E_RESTORE if there is no such backup, or if several other clusters have backups there
+ * @param among selects suitable backups; by default those that cover all databases that cluster.yaml wants backed up
+ * @throws DeployError E_RESTORE if there is no such backup, or if several other clusters have backups in the bucket
  */
 export async function chooseBackup(
   run: BackupOrRestoreRun,
@@ -22,7 +22,8 @@ export async function chooseBackup(
   if (whole !== undefined) throw onlyClusterSnapshotError(whole);
   const name = source?.name ?? from;
   const wanted = databases ?? (source === undefined ? desired.cluster.backup?.databases : undefined);
-  // After the loss of a cluster, a scheduled run may have backed up its empty replacement.
+  // Ignore backups without data: after a cluster was lost and rebuilt, a scheduled run may have backed up the new,
+  // still empty cluster.
   const withData = all.filter(one => Object.keys(one.databases).length > 0);
   const fitting = among === undefined ? withData.filter(one => coversDatabases(one.chosen, wanted)) : all.filter(among);
   const found =

@@ -9,8 +9,9 @@ import type { ClusterSql } from './starrocks/cluster-sql.ts';
 import { type Backup, backupName } from './starrocks/manifest.ts';
 
 /**
- * StarRocks cannot back up tables on object storage, but it can take snapshots of the whole cluster by itself. This
- * switches them on, and records the newest one in the bucket, so that its age is reported like that of a backup.
+ * Backs up a shared-data cluster by switching on StarRocks' automatic snapshots of the whole cluster, because BACKUP
+ * does not work for tables on object storage. Records the newest snapshot in the bucket, so that its age is reported
+ * like that of a backup.
  */
 export async function snapshotCluster(run: BackupOrRestoreRun): Promise<void> {
   const { connected, options, notes } = run;
@@ -66,7 +67,7 @@ async function enableClusterSnapshots(sql: ClusterSql, settings: VolumeSettings,
   const volume = `TYPE = S3 LOCATIONS = (${sqlLiteral(settings.location)}) PROPERTIES (${properties})`;
   try {
     await sql.query(`CREATE STORAGE VOLUME IF NOT EXISTS ${VOLUME} ${volume}`);
-    // The volume may already exist with older keys.
+    // Update the properties too, because the storage volume may have existed already, with outdated access keys.
     await sql.query(`ALTER STORAGE VOLUME ${VOLUME} SET (${properties})`);
     await sql.query(`ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME ${VOLUME}`);
   } catch (error) {
@@ -83,7 +84,7 @@ export interface ClusterSnapshot {
   readonly path: string;
 }
 
-/** Returns the snapshot that StarRocks keeps; null before the first one. */
+/** Returns StarRocks' newest automatic snapshot of the cluster; null if it has not made one yet. */
 async function newestClusterSnapshot(sql: ClusterSql): Promise<ClusterSnapshot | null> {
   const rows = await sql.query(
     'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots',

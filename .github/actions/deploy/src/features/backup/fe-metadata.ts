@@ -28,7 +28,8 @@ const imageOn = (machine: World['hosts'][string] | undefined): number =>
   (machine?.known === true ? machine.value.fe.image : null) ?? -1;
 
 /**
- * Asks StarRocks for a metadata image. StarRocks starts it up to a minute later, so the run copies data meanwhile.
+ * Asks StarRocks to write a new image (checkpoint) of the FE metadata. Does not wait, because StarRocks starts up to a
+ * minute later and the backup can copy data meanwhile.
  * @returns a function that waits for the image and uploads it; it throws DeployError E_METADATA or E_STORAGE
  */
 export async function beginMetadataBackup(
@@ -98,7 +99,8 @@ export async function fetchMetadata(run: BackupOrRestoreRun, from: string): Prom
   if (metadata === undefined)
     throw restoreError(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
   const reached = frontendsOf(run).filter(({ address }) => connected.hosts[address]?.known === true);
-  // Prefer the machine that supplied the metadata image, because the image names that machine's FE.
+  // Prefer the machine from which the image was taken, because the FE metadata contains the identity of that machine's
+  // FE.
   const host = reached.find(({ address }) => address === metadata.host) ?? reached[0];
   if (host === undefined)
     throw restoreError('No machine with an FE can be reached.', 'Start one, or check its SSH server.');
@@ -109,7 +111,8 @@ export async function fetchMetadata(run: BackupOrRestoreRun, from: string): Prom
   if (options.dryRun) return;
   await run.runSteps([metadata], 'E_METADATA', async () => {
     run.doing('reading the metadata from the bucket');
-    // The checksum is known only after the last byte, and tar runs as root: verify the archive before sending it.
+    // Download the archive once only to verify it. Its checksum is known only after the last byte, and tar, which runs
+    // as root on the machine, must not get unverified data.
     for await (const _chunk of downloadDecrypted(metadata, archiveLocation(run, name)));
     const machine = { host, connection: connections.reached(host.address) };
     await writeMetadataImage(machine, folder, downloadDecrypted(metadata, archiveLocation(run, name)));

@@ -8,14 +8,14 @@ import { utcMinuteText } from './bucket-run.ts';
 import { type Backup, backupStartTime } from './starrocks/manifest.ts';
 import { clusterIdentity, markForeignBackups } from './starrocks/own-backups.ts';
 
-/** Returns the backups in the bucket, the newest first. Needs one machine, and no StarRocks on it. */
+/** Returns the backups in the bucket, the newest first. One machine must be reachable, but StarRocks need not run. */
 export async function listBackups(input: RunInput, env: ProcessEnvironment): Promise<Backup[]> {
   const options = await prepareRunWithoutSql(input, env);
   const connected = new BackupConnections(options);
   try {
     await connected.connect();
     const all = await connected.bucket.backups();
-    // The user has named the other cluster, so its backups need no mark as foreign.
+    // Mark backups that another cluster made, unless the user has explicitly asked for another cluster's backups.
     return options.source === undefined ? markForeignBackups(all, clusterIdentity(null, connected.hosts)) : all;
   } finally {
     await connected.machines.close();

@@ -13,7 +13,8 @@ import type { RowCounts } from './starrocks/row-counts.ts';
 import { recordSnapshotFiles } from './starrocks/snapshot-files.ts';
 
 /**
- * Names a backup after its start time. If that folder exists, perhaps from another cluster, uses the next free second.
+ * Returns a name for a new backup, made from its start time. If the bucket already has a folder of that name, perhaps
+ * from another cluster, the time is advanced by seconds until the name is free.
  */
 export async function unusedBackupName({ connected: { bucket } }: BackupOrRestoreRun, begun: Date): Promise<string> {
   for (let at = begun.getTime(); ; at += 1000) {
@@ -27,7 +28,7 @@ type ManifestFields = Pick<
   'name' | 'repository' | 'missing' | 'metadata' | 'chosen' | 'cluster_snapshot'
 >;
 
-/** Objects that are written or deleted after the file list is made, so the manifest does not list them. */
+/** The objects of a backup's folder that its manifest does not list, because they are written or deleted later. */
 const WRITTEN_LATER: readonly string[] = [
   BACKUP_OBJECTS.manifest,
   BACKUP_OBJECTS.copy,
@@ -37,8 +38,8 @@ const WRITTEN_LATER: readonly string[] = [
 ];
 
 /**
- * Lists the files of a backup and writes its manifest, which makes the backup exist. Then reads it back as any other
- * run would, and checks its files. Damage is added to the run's problems.
+ * Completes a backup by listing its files and writing its manifest. Then reads the backup back from the bucket, and
+ * checks that all files are there. Any damage is added to the run's problems.
  * @throws DeployError E_STORAGE
  */
 export async function finalizeBackup(

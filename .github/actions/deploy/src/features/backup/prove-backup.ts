@@ -80,12 +80,13 @@ export async function testRestoreBackup(
     return await restoreSample(run, backup, repository);
   } catch (error) {
     if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') {
-      // The cause may be files that were lost since the check, so check the backup again later.
+      // Have the backup's files checked again later in this run: the restore may have failed because files were lost
+      // since the last check.
       run.checked.delete(name);
       throw error;
     }
     run.problems.push(error.problem);
-    // A failed file check has marked the backup already.
+    // Mark the backup as damaged, unless the error comes from the file check, which has marked it already.
     if (error.problem.step !== 'check') await markDamaged(run, name, starrocksMessageClause(error.problem.message));
     return 'it cannot come back whole';
   }
@@ -125,7 +126,7 @@ async function restoreSample(run: BackupOrRestoreRun, backup: BackupManifest, re
   return judgeSample(run, name, from, result);
 }
 
-/** Drops the temporary databases that killed runs created for a test restore. */
+/** Drops the temporary databases that earlier test restores left behind because their runs were killed. */
 export async function cleanUpKilledTestRestores(run: BackupOrRestoreRun): Promise<void> {
   const { bucket, sql } = run.connected;
   run.notes.push(

@@ -21,9 +21,9 @@ import {
 
 /** The users, grants, views and settings that a backup keeps beside its data snapshots. */
 export interface SavedDefinitions {
-  /** Empty for a backup of format 1. */
+  /** The definitions as data; empty for an old backup (manifest format 1), which has `text` instead. */
   readonly definitions: ClusterDefinitions;
-  /** The SQL statements of a backup of format 1; null for later formats. */
+  /** The definitions as an SQL script, as an old backup (manifest format 1) stores them; null for newer backups. */
   readonly text: string | null;
 }
 
@@ -49,11 +49,11 @@ export async function readSavedDefinitions(
   }
 }
 
-/** Returns the databases that had tables, and of which the backup has no snapshot. */
+/** Returns the databases that had tables when the backup was made, but whose data is not in the backup. */
 export const databasesWithoutSnapshot = ({ databases }: BackupManifest, { definitions }: SavedDefinitions): string[] =>
   [...new Set(definitions.tables.map(({ database }) => database))].filter(name => !Object.hasOwn(databases, name));
 
-/** Returns the settings of the tables of a restore, under their new names. */
+/** Returns the saved settings of the tables that a plan restores, with the names that the restored tables get. */
 export const restoredTableSettings = (
   { definitions }: SavedDefinitions,
   { from, to, tables }: RestorePlan,
@@ -69,9 +69,12 @@ export const restoredTableSettings = (
 interface RestoredData {
   readonly part: RestoreScope;
   readonly plans: readonly RestorePlan[];
-  /** Databases whose data was not restored. Creating a view in one would make the next restore find its name taken. */
+  /**
+   * The databases whose data was not restored. No views are created in them, because the next restore would then see
+   * the database as already in use.
+   */
   readonly failed: readonly string[];
-  /** An earlier run began this restore. */
+  /** True if this run continues a restore that an earlier run began. */
   readonly isResumed: boolean;
 }
 
@@ -111,7 +114,7 @@ async function definitionsToRestore(
   const { definitions } = kept;
   if (part.kind === 'all')
     return definitionsOfCluster(definitions, name => scopeHasDatabase(part, name) && !failed.includes(name));
-  // A copy next to the original gets only its table settings: no grants, and no views that read it.
+  // Data that is restored as a copy under another name gets only its table settings, and no grants or views.
   if (plans.some(restoresAsCopy))
     return { ...NO_DEFINITIONS, tables: plans.flatMap(plan => restoredTableSettings(kept, plan)) };
   if (part.kind === 'database') return definitionsOfDatabase(definitions, part.database);

@@ -115,8 +115,8 @@ async function restoreFromBackup(run: BackupOrRestoreRun, { what, from }: Restor
 }
 
 /**
- * Whether a backup may hold the database. An empty backup never counts: after the loss of a cluster, a scheduled run
- * may have backed up its empty replacement.
+ * Whether a backup may hold the database. A backup without any data does not count: after a cluster was lost and
+ * rebuilt, a scheduled run may have backed up the new, still empty cluster.
  */
 const mayHave = ({ chosen, databases }: Backup, database: string): boolean =>
   coversDatabases(chosen, [database]) && Object.keys(databases).length > 0;
@@ -186,7 +186,7 @@ interface RestoreStep {
   readonly plan: RestorePlan;
   /** The row counts that the backup recorded for this database. */
   readonly counts: RowCounts;
-  /** An earlier run has sent its RESTORE. */
+  /** True if an earlier run has already sent the RESTORE statement for this database. */
   readonly isBegun: boolean;
 }
 
@@ -214,12 +214,16 @@ async function planRestoreSteps(
     if (found !== null) begun.push(found);
   }
   const others = wanted.filter(plan => !begun.some(({ from }) => from === plan.from));
-  // Finish the begun restores first: StarRocks may be expiring their old partitions.
+  // Finish the restores of earlier runs first. Their tables may still have partition expiry switched on, so StarRocks
+  // may be deleting their old partitions.
   const plans = [...begun, ...planRestore(part, others, present)];
   return plans.map(plan => ({ plan, counts: countsOf(plan), isBegun: begun.includes(plan) }));
 }
 
-/** If this backup lacks the requested part, the error names another backup that has it. */
+/**
+ * Returns a restore plan for each requested database, under the original names. If the backup lacks the requested
+ * database or table, the error names another backup that has it.
+ */
 async function requestedRestores(
   run: BackupOrRestoreRun,
   part: RestoreScope,
@@ -299,15 +303,16 @@ function reportExpiry(
   { held, notHeld }: RestoredTables,
 ): void {
   run.undone.push(...notHeld.map(refusedChangeText));
-  // An earlier run may have switched expiry off, and then only the backup has the original setting.
+  // Also read the partition expiry settings from the backup. An earlier run may have switched them off on the restored
+  // table, and then only the backup has the original values.
   const saved = new Map(restoredTableSettings(kept, plan).map(({ table, expiry }) => [table, expiry]));
   for (const [table, expiry] of held)
     run.notes.push(...suspendedExpiryNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
 }
 
 /**
- * Notes when the offsets of routine loads were read, and when the rows were copied. The times can be far apart, because
- * a backup that was resumed a day later may have taken a new snapshot.
+ * Adds a note to the report that says when the backup read the Kafka offsets of routine loads, and when it copied the
+ * rows. These times can be far apart, because a backup that was resumed a day later may have taken a new snapshot.
  */
 function reportOffsets(run: BackupOrRestoreRun, { plan }: RestoreStep, { backup, kept }: RestoreSource): void {
   if (restoresAsCopy(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
@@ -322,13 +327,14 @@ async function reportRows(
   restored: RestoredTables,
 ): Promise<void> {
   const lost = lostRowProblems(table => `${plan.to}.${table}`, restored);
-  // Never offer to swap in a table that lacks rows.
+  // Offer to replace the original table with its restored copy only if the copy has all its rows.
   run.beside = lost.length === 0 ? tableWithRestoredCopy(plan) : null;
   if (run.beside !== null) run.notes.push(`To swap it in: npm run restore -- ${run.beside} --swap`);
   const [first] = plan.tables.filter(({ to }) => restored.tables.get(to)?.lost.length !== 0);
   if (first === undefined) return;
   const what = `${plan.from}.${first.from}`;
-  // A resumed restore does not blame the backup: a partition may have been dropped since the earlier run.
+  // Mark the backup as damaged, unless an earlier run began this restore: rows may then be missing only because a
+  // partition was dropped since that run.
   if (!isBegun) await markDamaged(run, backup.name, `${what} came back without all its rows`);
   const hint = isBegun ? EXPIRED_SINCE_HINT : await otherBackupHint(run, backup, what);
   run.problems.push(...lost.map(one => ({ ...one, hint })));

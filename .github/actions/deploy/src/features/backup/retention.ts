@@ -25,7 +25,7 @@ export async function checkAndPruneBackups(run: BackupOrRestoreRun): Promise<voi
   const keep = run.options.desired.cluster.backup?.keep ?? Number.POSITIVE_INFINITY;
   const all = (await run.backups()).filter(one => one.foreign !== true);
   const flawed: string[] = [];
-  // Check the newest first: if one is damaged, an older one is kept instead.
+  // Check the newest backup first: if it turns out to be damaged, an older one must be kept in its place.
   for (const [at, one] of all.entries()) {
     if (run.checked.has(one.name) || surplusBackups(all, keep).includes(one)) continue;
     const now = await checkBackupFiles(run, one);
@@ -35,7 +35,8 @@ export async function checkAndPruneBackups(run: BackupOrRestoreRun): Promise<voi
       flawed.push(`The backup ${now.name} does not count. It ${backupFlaw(now)}.`);
   }
   run.advice.push(...flawed);
-  // Delete no backup after finding damage: writing the damage mark may have failed.
+  // Delete no old backup if this run found a damaged one. Marking it as damaged in the bucket may have failed, and it
+  // would then count as a good replacement for an older backup.
   const isBad = run.problems.some(({ code }) => code === 'E_ROWS_LOST');
   if (!isBad) await deleteOldBackups(run, keep);
   await deleteFailedRunFiles(run);
@@ -49,7 +50,8 @@ async function deleteOldBackups(run: BackupOrRestoreRun, keep: number): Promise<
   try {
     if (surplusBackups(await run.backups(), keep).length > 0) {
       await run.underLock(async () => {
-        // Another run may be restoring one of them, or resuming one of their snapshots.
+        // Delete nothing while a backup or restore job runs: another run may be restoring one of the old backups, or
+        // resuming one of their snapshots.
         if ((await countRunningBackups(sql)).size > 0) throw new DeployError(BUSY);
         const old = surplusBackups(await run.backups(), keep);
         for (const one of old) await bucket.retire(one);
@@ -70,9 +72,10 @@ const BUSY = {
 } as const;
 
 /**
- * Returns this cluster's backups that `keep` newer ones replace. An incomplete, damaged or empty backup replaces none,
- * because an older one may hold the last copy of a table. The newest backup that passed a test restore always stays.
- * @param all the newest first
+ * Returns this cluster's backups that can be deleted because at least `keep` newer good backups cover the same
+ * databases. Incomplete, damaged and empty backups do not count as good, because an older backup may hold the last copy
+ * of a table. The newest backup that passed a test restore is never returned.
+ * @param all all backups, the newest first
  */
 export function surplusBackups(all: readonly Backup[], keep: number): Backup[] {
   const own = all.filter(one => one.foreign !== true);
@@ -85,8 +88,9 @@ export function surplusBackups(all: readonly Backup[], keep: number): Backup[] {
 }
 
 /**
- * How long an unclaimed snapshot stays in a bucket that another cluster shares. That cluster records a snapshot only a
- * moment after starting it, and release 0.3.0 records none.
+ * How long a snapshot that belongs to no known backup is kept if another cluster shares the bucket. The snapshot may be
+ * in use by that cluster, which records it only a moment after starting it, or never with release 0.3.0 of this
+ * program.
  */
 const SHARED_BUCKET_GRACE_MS = 86_400_000;
 
@@ -112,8 +116,10 @@ async function deleteFailedRunFiles(run: BackupOrRestoreRun): Promise<void> {
 }
 
 /**
- * A snapshot appears first as a running job, then in a progress record, then in a manifest. Listing the candidates
- * first and then reading these three in that order misses no snapshot that another run advances meanwhile.
+ * Finds the snapshots and backup folders that failed runs left in the bucket. The order of the reads matters, because
+ * another run may be making a backup: its snapshot shows up first as a running job, then in a progress record, then in
+ * a manifest. Listing the snapshots first, and then reading those three in the same order, never mistakes a snapshot in
+ * use for an abandoned one.
  */
 async function findFailedRunFiles(
   run: BackupOrRestoreRun,

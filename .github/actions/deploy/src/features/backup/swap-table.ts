@@ -51,7 +51,7 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
   run.doing(null);
 }
 
-/** The suffix under which the old table is kept. */
+/** The suffix that is added to the old table's name when its restored copy replaces it. */
 const REPLACED_SUFFIX = '_replaced';
 
 interface Table {
@@ -78,7 +78,8 @@ async function exchangeTables(sql: ClusterSql, table: Table, restored: string): 
   const kept = `${name}${REPLACED_SUFFIX}`;
   const ids = await idsOf(sql, table);
   const id = ids.get(restored);
-  // Grants and colocation belong to a table's id, and follow it through a rename.
+  // Copy the old table's grants and colocation to the restored table. They belong to a table's id and not to its name,
+  // so the swap would not transfer them.
   const grants = (await readAccounts(sql)).grants.filter(grant => isGrantOnTable(grant, database, name));
   for (const grant of grants) await sql.query(grantStatement({ ...grant, on: { ...grant.on, name: restored } }));
   const settingsOf = (of: string): Promise<TableSettings> =>
@@ -86,7 +87,8 @@ async function exchangeTables(sql: ClusterSql, table: Table, restored: string): 
   const [{ colocation, expiry }, now] = [await settingsOf(name), await settingsOf(restored)];
   const refused = await sendChanges(sql, tableSettingChanges({ ...now, colocation }, now));
   const give = async (to: string, statement: string): Promise<void> => {
-    // A repeated swap would undo itself, so send it once. If the answer is lost, the id shows whether it worked.
+    // Send the statement without a retry, because a second swap would undo the first. After an error, the answer may
+    // only have been lost, so check whether the restored table has the new name.
     const failure = await sql.once(statement).then(
       () => null,
       error => error,
@@ -126,7 +128,8 @@ async function findRestoredCopy(sql: ClusterSql, table: Table): Promise<string> 
       'Rename it, or delete it by yourself (DROP TABLE).',
     );
   if (ids.has(restored)) return restored;
-  // A run was killed between its two statements: the restored table is the newer one, and has the higher id.
+  // Detect a swap that was killed after it renamed the restored table to `…_replaced`, but before it swapped. The
+  // restored table is the one with the higher id, because it was created later.
   if ((ids.get(kept) ?? 0) > (ids.get(name) ?? 0)) return kept;
   throw notSwappedError(what, `there is no ${database}.${restored}`, `\`npm run restore -- ${what}\` brings it back.`);
 }

@@ -11,7 +11,7 @@ import { downloadRelease, NoReleaseError } from '../../remote/github/release-ass
 import { defaultGitHubServer } from '../../remote/github/server.ts';
 import { PROGRAM_PATH } from './program-files.ts';
 
-/** A release's program, on this machine. */
+/** A release of this program that is available as a local file. `program` is the path of its bundle. */
 export interface FetchedRelease {
   readonly program: string;
   /** One sentence that names the checksum or the commit of the release. */
@@ -66,7 +66,7 @@ function digestIn(sums: string, name: string): string {
   return digest;
 }
 
-/** Takes the program out of a package as `npm pack` writes it. */
+/** Extracts this program's bundle from a tarball that `npm pack` wrote, and returns the bundle's path. */
 async function unpack(tarball: string, folder: string): Promise<string> {
   const program = join(folder, 'index.cjs');
   let found = false;
@@ -87,7 +87,7 @@ async function unpack(tarball: string, folder: string): Promise<string> {
   return program;
 }
 
-/** @param source a URL that may end in `#BRANCH-OR-TAG` */
+/** Gets a release by cloning its git repository. @param source a URL that may end in `#BRANCH-OR-TAG` */
 async function clone(source: string, folder: string): Promise<FetchedRelease> {
   const [url = '', branch] = source.replace(/^git\+/, '').split('#');
   const into = join(folder, 'clone');

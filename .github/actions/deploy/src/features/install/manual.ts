@@ -1,4 +1,4 @@
-/** The manual, which has the same paths in the repository of a cluster as in this project. */
+/** The pages of the user manual. They are installed in a user's repository at the same paths as in this project. */
 import action from '../../../docs/action.md';
 import backup from '../../../docs/backup.md';
 import beRestarts from '../../../docs/be-restarts.md';
@@ -90,18 +90,18 @@ const PAGES: Readonly<Record<string, string>> = {
   'values.md': values,
 };
 
-/** Path in the repository → text. */
+/** The text of each page of the manual, by its path in the repository. */
 export const MANUAL_PAGES: Readonly<Record<string, string>> = Object.fromEntries([
   [MANUAL_INDEX, index],
   ...Object.entries(PAGES).map(([name, text]) => [`${MANUAL_FOLDER}/${name}`, text]),
 ]);
 
-/** Releases 0.2.0 and 0.3.0 had these pages beside the index. */
+/** The manual pages that moved into docs/. Releases 0.2.0 and 0.3.0 had them next to the manual's README.md. */
 const MOVED = ['cluster-yaml.md', 'github.md'];
 
 /**
- * Adds a pointer at the old path of each moved page that the repository's README links to. That README belongs to its
- * owner, so no update corrects its links.
+ * Adds a redirect page at the old path of each moved manual page that the user's README still links to. The links
+ * themselves cannot be corrected, because an update never edits the user's README.
  */
 export function withMovedPageRedirects(release: ProgramRelease, readme: string): ProgramRelease {
   const pointers = MOVED.map(

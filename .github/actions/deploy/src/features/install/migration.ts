@@ -1,4 +1,7 @@
-/** The changes that `migrate` makes to the files of a repository that was made from the template. */
+/**
+ * Plans the `migrate` command. It converts a repository that was created from this project's GitHub template, and so
+ * holds all its sources, into one that holds only the bundled program.
+ */
 
 import { dirname, join } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
@@ -8,24 +11,28 @@ import type { TextsByPath } from './release.ts';
 import type { PackageJson, TemplateFiles } from './template.ts';
 
 export interface Migration {
-  /** The template's own files. */
+  /** The files to delete: those that came from the GitHub template and that the user has not changed. */
   readonly remove: readonly string[];
   readonly write: TextsByPath;
-  /** Files that the owner changed and that a file of the program replaces. They are kept as `.orig`. */
+  /**
+   * Files that the user changed, but that the new release overwrites. The user's versions are kept as `.orig` files.
+   */
   readonly aside: readonly string[];
-  /** Workflows that the owner changed, with the text of this release. */
+  /** The workflows that the user changed, each with the text that this release has for it. They are not overwritten. */
   readonly workflows: TextsByPath;
   /** Other files that the owner added or changed in the template's folders. */
   readonly stay: readonly string[];
-  /** Files and packages that `migrate` removes although the owner's workflows or scripts use them. */
+  /**
+   * Files and npm scripts (`what`) that `migrate` removes although a workflow or script of the user (`by`) uses them.
+   */
   readonly lost: readonly { readonly by: string; readonly what: string }[];
 }
 
 export interface MigrationInput {
-  /** All files that git knows. */
+  /** The text of every file that git tracks in the repository, by path. */
   readonly there: TextsByPath;
   readonly template: TemplateFiles;
-  /** Files for the owner: README.md, settings of editors, workflows. */
+  /** The starter files that the user may edit afterwards: README.md, editor settings and workflows. */
   readonly wanted: TextsByPath;
   /** Files of the program, which each release replaces. */
   readonly action: TextsByPath;
@@ -33,7 +40,7 @@ export interface MigrationInput {
   readonly deleted: ReadonlySet<string>;
 }
 
-/** Plans a migration in which everything stays that a person has written or changed. */
+/** Plans which files the `migrate` command writes and removes. Everything that the user wrote or changed is kept. */
 export function planMigration({ there, template, wanted, action, deleted }: MigrationInput): Migration {
   const manifest = parseJsonFile(there, 'package.json');
   const scripts = ownerScripts(manifest, template.manifests, NPM_SCRIPTS);
@@ -121,22 +128,25 @@ export interface PackageJsonMigrationInput {
   readonly there: PackageJson;
   /** The package.json of each release of the template. */
   readonly released: readonly PackageJson[];
-  /** Commands of the program, for `scripts`. */
+  /** The npm scripts that start this program's commands, by script name. */
   readonly commands: StringRecord;
   /** Tells whether the owner's own files or scripts use a package. */
   readonly uses: (name: string) => boolean;
-  /** True if some of the owner's files are code, which Node reads as `type` says. */
+  /**
+   * True if the user has added JavaScript or TypeScript files. These depend on `type` and `imports` in package.json.
+   */
   readonly hasCode: boolean;
 }
 
-/** The keys that tell Node how to load the code of a folder. */
+/** The keys of package.json that tell Node how to load the code in the repository. */
 const MODULE_KEYS = ['type', 'imports'];
 const DEPENDENCY_KEYS = ['dependencies', 'devDependencies', 'optionalDependencies'];
 const words = (value: unknown): StringRecord =>
   typeof value === 'object' && value !== null ? (value as StringRecord) : {};
 
 /**
- * Returns the scripts that the owner added or changed. One such as `OLD-COMMAND && ./ours.sh` gets the new command.
+ * Returns the npm scripts that the user added or changed. Where such a script contains one of the template's commands,
+ * as in `OLD-COMMAND && ./ours.sh`, that command is replaced with the new one.
  * @param commands the scripts that replace those of the template
  */
 function ownerScripts(
@@ -184,7 +194,7 @@ function migratedManifest({ there, released, commands, uses, hasCode }: PackageJ
 }
 
 export interface CodeDependencies {
-  /** Files that the code imports, and that these import. */
+  /** The files that the user's code imports, directly or indirectly. */
   readonly files: ReadonlySet<string>;
   readonly package: (name: string) => boolean;
   readonly hasCode: boolean;
@@ -233,7 +243,7 @@ function findCodeDependencies(
   return { files, package: name => [name, ...programs(name)].some(one => names.has(one)), hasCode: own.length > 0 };
 }
 
-/** @returns null for the name of a package */
+/** Resolves an import specifier to a path in the repository. @returns null if it names an npm package */
 function pathOf(name: string, from: string, imports: Readonly<Record<string, string>>): string | null {
   if (/^\.\.?\//.test(name)) return join(dirname(from), name);
   const [start, to] = Object.entries(imports).find(([key]) => name.startsWith(key.replace('*', ''))) ?? [];

@@ -15,7 +15,7 @@ import type { ProgramRelease } from './release.ts';
 
 const ACTION = '.github/actions/deploy';
 export const PROGRAM_PATH = `${ACTION}/dist/index.cjs`;
-/** Says where the program of a repository came from, so that `update` looks there again. */
+/** The path of the file that records where this program was installed from. `update` looks there for new releases. */
 export const UPDATE_SOURCE_FILE_PATH = `${ACTION}/release.json`;
 export const updateSourceFileText = (source: string): string => `${JSON.stringify({ source }, null, 2)}\n`;
 export const SCHEMA_PATH = `${ACTION}/cluster.schema.json`;

@@ -1,5 +1,6 @@
 /**
- * The files of a release, without its program. `release-files` prints them as JSON, so each release can read the next.
+ * The files that a release installs, apart from the bundled program itself. The command `release-files` prints them as
+ * JSON, which is how an installed release learns about the files of a newer one.
  */
 export interface ProgramRelease {
   readonly version: string;
@@ -8,5 +9,5 @@ export interface ProgramRelease {
   readonly workflows: Readonly<Record<string, string>>;
 }
 
-/** Path in the repository → text. */
+/** The texts of files, by their paths in the repository. */
 export type TextsByPath = ReadonlyMap<string, string>;

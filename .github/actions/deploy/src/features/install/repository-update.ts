@@ -1,4 +1,4 @@
-/** Brings a newer release of the program into a repository that `init` wrote. */
+/** Updates this program to a newer release in a repository that the `init` command created. */
 
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,23 +24,23 @@ export interface PreparedUpdate {
   /** The changelog between the two releases. */
   readonly notes: string;
   readonly plan: UpdatePlan;
-  /** Writes the files, and compiles with the new program. @returns what the compiler said */
+  /** Writes the new release's files, and recompiles cluster.yaml with it. @returns the compiler's output */
   readonly apply: () => Promise<string>;
   readonly close: () => void;
 }
 
 interface UpdateInput {
   readonly folder: string;
-  /** '' for the place that the last update came from. */
+  /** Where to get the release from; '' for the same source as the last update. */
   readonly source: string;
   readonly sha256: string | null;
   readonly mayWriteWorkflows: boolean;
 }
 
 /**
- * Whether the repository was made from the template and is not migrated yet. Such a repository holds the program's
- * sources, and has no schema beside the bundled program. The sources alone do not tell, because a migration keeps those
- * that the owner changed.
+ * Whether the repository was created from this project's GitHub template and still needs `migrate`. Such a repository
+ * holds this program's sources, and has no schema file beside the bundled program. Checking only for the sources is not
+ * enough, because `migrate` keeps source files that the user changed.
  */
 export const isFromTemplate = (folder: string): boolean =>
   existsSync(join(folder, 'compiler/compile.ts')) && !existsSync(join(folder, SCHEMA_PATH));
@@ -100,7 +100,7 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
   }
 }
 
-/** Runs a program of another release. It gets no secret, because it need not know any. */
+/** Runs the bundle of another release of this program. Only PATH is passed on, so that it sees no secrets. */
 const run = (program: string, words: readonly string[], folder?: string) =>
   runProgram(process.execPath, [program, ...words], {
     env: { PATH: process.env['PATH'] ?? '' },
@@ -166,10 +166,13 @@ const olderRelease = (installed: string, next: string): DeployError =>
     hint: 'To go back, revert the commit of the update.',
   });
 
-/** A workflow that its owner has changed, or that the run may not write. */
+/**
+ * An update to a workflow file that the user must apply by hand, because the user has edited the file or because this
+ * run may not write workflows.
+ */
 export interface ManualWorkflowChange {
   readonly path: string;
-  /** '' for a workflow that the old release did not have. */
+  /** The workflow's text in the old release; '' if that release did not have it. */
   readonly from: string;
   readonly to: string;
 }
@@ -197,7 +200,7 @@ export function planUpdate(
   for (const [path, to] of Object.entries(next.workflows)) {
     const from = old.workflows[path] ?? '';
     if (from === to || there.get(path) === to) continue;
-    // A person who deleted a workflow does not want its next version.
+    // Do not bring back a workflow that the user has deleted.
     if (from !== '' && !there.has(path)) continue;
     if (mayWriteWorkflows && (there.get(path) ?? '') === from) write.set(path, to);
     else byHand.push({ path, from, to });
@@ -207,7 +210,7 @@ export function planUpdate(
   return { write, remove, byHand };
 }
 
-/** Returns the lines that a person changes in a workflow. */
+/** Returns a unified diff that shows the user how to update a workflow file by hand. */
 export const workflowPatch = ({ path, from, to }: ManualWorkflowChange): string =>
   createTwoFilesPatch(path, path, from, to, undefined, undefined, { context: 3 })
     .split('\n')
@@ -222,7 +225,9 @@ export function changelogSince(changelog: string, version: string): string {
   return newer.join('').trim();
 }
 
-/** Compares releases such as 1.10.0 and 1.9.2. */
+/**
+ * Whether the version `one` is newer than `other`. The parts are compared as numbers, so 1.10.0 is newer than 1.9.2.
+ */
 export function isNewerProgramVersion(one: string, other: string): boolean {
   const numbers = (version: string) => version.split('.').map(Number);
   const [left, right] = [numbers(one), numbers(other)];

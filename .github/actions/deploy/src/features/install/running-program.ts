@@ -31,15 +31,16 @@ export function releaseForUpdate(): ProgramRelease {
   return withMissingScripts(release, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);
 }
 
-/** The file of the running program; npm starts a link to it. */
+/** Returns the real path of the running program's file. npm starts the program through a symbolic link. */
 export const runningProgramPath = (): string => realpathSync(process.argv[1] ?? '');
 
 const NAME = 'starrocks-ha';
 
 /**
- * Returns where the running program came from, as `update` takes it: `github.com/OWNER/REPOSITORY`, or a git URL. The
- * package of a release names its repository. npm notes where it got any other package, and git where it cloned from.
- * @returns null for a single file
+ * Returns where the running program was installed from, in a form that the `update` command accepts:
+ * `github.com/OWNER/REPOSITORY` or a git URL. It looks in release.json, then at `repository` in package.json, then in
+ * npm's lock file, and finally at the git remote.
+ * @returns null if the origin is unknown, as for a bundle that was copied as a single file
  */
 export async function runningProgramOrigin(): Promise<string | null> {
   const program = runningProgramPath();
@@ -97,11 +98,11 @@ function releasesOf(url: string): string | null {
 export function updateSourceOfUrl(url: string): string | null {
   if (gitUrlHost(url) === 'github.com') return releasesOf(url);
   const plain = url.replace(/^git\+/, '').replace(/#.*$/, '');
-  // A password in the URL must not get into the repository.
+  // Strip the credentials from the URL, because the result is written to a file that gets committed.
   return /\.git$|^(ssh|git|file):\/\//.test(plain) ? plain.replace(/^(https?:\/\/)[^/@]*@/, '$1') : null;
 }
 
 declare const LICENCES: string | null | undefined;
 
-/** The licences of all that is bundled, or null in a program that runs from its sources. */
+/** Returns the licence texts of the bundled packages; null if the program runs from its sources. */
 const bundledLicences = (): string | null => (typeof LICENCES === 'undefined' ? null : LICENCES);

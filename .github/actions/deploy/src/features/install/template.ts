@@ -1,15 +1,16 @@
 /**
- * A repository that was made from the template holds this whole project. This module tells its files from the owner's.
+ * Distinguishes this project's files from the user's own in a repository that was created from this project's GitHub
+ * template, and so holds a copy of the whole project.
  */
 import { createHash } from 'node:crypto';
 import released from './released-files.json' with { type: 'json' };
 
-/** A package.json. */
+/** The parsed content of a package.json. */
 export type PackageJson = Readonly<Record<string, unknown>>;
 
-/** The first commit of a repository, where GitHub itself copied the template and nobody could add anything. */
+/** The first commit of a repository that GitHub created from the template. It holds only the template's files. */
 export interface TemplateCommit {
-  /** Files that are still as they were then. */
+  /** The paths of the files that have not changed since the repository's first commit. */
   readonly unchanged: ReadonlySet<string>;
   readonly all: ReadonlySet<string>;
   readonly readme: string;
@@ -17,29 +18,32 @@ export interface TemplateCommit {
 }
 
 export interface TemplateFiles {
-  /** Is the file, byte for byte, that of a release? Line ends do not count, because git may change them. */
+  /** Whether a file is exactly as the template shipped it. Line endings are ignored, because git may convert them. */
   readonly isUnchanged: (path: string, text: string) => boolean;
-  /** Did a release bring a file of that name, whatever it holds today? */
+  /** Whether the template ever shipped a file at this path, whatever the file contains today. */
   readonly hasPath: (path: string) => boolean;
   readonly manifests: readonly PackageJson[];
   /** Returns the chapters of a README that its owner wrote or changed; null if none is the template's. */
   readonly ownChapters: (readme: string) => string | null;
 }
 
-/** Files that `migrate` keeps even if unchanged, because the cluster needs them. It replaces dist/ separately. */
+/**
+ * Matches the files that `migrate` never removes as leftovers of the template, because the cluster needs them. That
+ * includes dist/, which `migrate` replaces in a separate step.
+ */
 const STAYS = /^(cluster\.yaml|generated\/.*|clusters\/.*|LICENSE|\.gitignore|package(-lock)?\.json|.*\/dist\/.*)$/;
 
 const FILES: Readonly<Record<string, string>> = released.files;
 
-// Must match the digests that `.ci/released-files.mjs` writes.
+// Hashes a file's text. The result must match the digests that `.ci/released-files.mjs` writes.
 const digestOf = (text: string): string =>
   createHash('sha256').update(text.replaceAll('\r\n', '\n')).digest('base64url').slice(0, 22);
 
 const chaptersOf = (readme: string): string[] => readme.replaceAll('\r\n', '\n').split(/^(?=## )/m);
 
 /**
- * Returns the tests that tell the template's files from the owner's.
- * @param copied the repository's first commit; null if a person made it, and not GitHub
+ * Returns the functions that distinguish the GitHub template's files from the user's own.
+ * @param copied the repository's first commit; null if a person made that commit, and not GitHub from the template
  */
 export function templateFiles(copied: TemplateCommit | null): TemplateFiles {
   const chapters = new Set([

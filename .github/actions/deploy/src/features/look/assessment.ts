@@ -12,7 +12,7 @@ import type { MachineState } from '../../report/machine-table.ts';
 import { clusterFindings, type LookFinding, sortFindingsBySeverity } from './findings.ts';
 import { machineFindings } from './machine-findings.ts';
 
-/** The result of the `look` command, from which both its page and its JSON are made. */
+/** The result of the `look` command, which inspects a running cluster. It is printed as text or as JSON. */
 export interface ClusterAssessment {
   readonly asked: string;
   /** Releases that nodes run, the oldest first. */
@@ -25,7 +25,10 @@ export interface ClusterAssessment {
   readonly unseen: readonly BlindSpot[];
 }
 
-/** Judges a running cluster by what StarRocks reports. @param machines what SSH showed; empty if it was not used */
+/**
+ * Assesses the health of a running cluster from what StarRocks reports.
+ * @param machines the facts read from each machine over SSH; empty if SSH was not used
+ */
 export function assessCluster(rows: ClusterSurvey, machines: InventoryByAddress = {}): ClusterAssessment {
   const seen = correctStaleRows(rows, machines);
   const releases = [...hostsByRelease(seen).keys()].sort(compareReleases);
@@ -66,7 +69,7 @@ function correctStaleRows(seen: ClusterSurvey, machines: InventoryByAddress): Cl
   };
 }
 
-/** Something that `look` could not see, and therefore does not judge. */
+/** A piece of information that the `look` command could not read, and therefore did not assess. */
 interface BlindSpot {
   readonly what: string;
   readonly why: string;
@@ -102,7 +105,7 @@ type MachinesEntry = readonly [host: string, machine: InventoryByAddress[string]
 
 const KNOWN: Known<null> = { known: true, value: null };
 
-/** Joins the hosts with the same reason: `disks of BEs on 10.0.0.11–13`. */
+/** Groups hosts whose data is unreadable for the same reason into one entry, such as `disks of BEs on 10.0.0.11–13`. */
 const onHosts = (what: string, answers: readonly NamedAnswer[]): NamedAnswer[] =>
   [...byReason(answers)].map(([why, hosts]) => [`${what} on ${addressRangeText(hosts)}`, unknown(why)]);
 

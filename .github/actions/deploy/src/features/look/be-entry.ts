@@ -17,8 +17,8 @@ import { importedConf, importedJvmOptions } from './imported-conf.ts';
 const DEFAULT_STORAGE = '/data/be/storage';
 
 /**
- * Describes the BEs of a machine.
- * @param deployDir its `deploy_dir`
+ * Returns the cluster.yaml settings that describe the BEs running on a machine.
+ * @param deployDir the machine's `deploy_dir`
  */
 export function importedBeSettings(source: HostImportFacts, deployDir: string): Partial<WrittenHost> {
   const { machine, note } = source;
@@ -55,7 +55,7 @@ interface BackendFacts {
   readonly node: RunningNode | undefined;
   /** Settings that differ from StarRocks' defaults; null if they are not known. */
   readonly settings: SettingValues | null;
-  /** Lines of its conf file; null if it could not be read. */
+  /** The settings in the BE's conf file; null if the file could not be read. */
   readonly lines: SettingValues | null;
 }
 
@@ -92,7 +92,10 @@ function instanceEntry(one: BackendFacts, source: HostImportFacts): WrittenBeIns
   };
 }
 
-/** Reads `storage_root_path`: `/data1,medium:ssd;/data2.SSD`. The medium is the extension, unless it is named. */
+/**
+ * Parses a BE's `storage_root_path`, such as `/data1,medium:ssd;/data2.SSD`. A folder's storage medium comes from its
+ * `medium:` option, or else from the extension of its name.
+ */
 const writtenFolders = ({ lines, settings }: BackendFacts): { readonly path: string; readonly isSsd: boolean }[] =>
   ((lines ?? settings)?.['storage_root_path'] ?? '').split(';').map(part => {
     const path = part.split(',')[0]?.trim().replace(/\/+$/, '') ?? '';
@@ -111,13 +114,14 @@ function inConfOrder(disks: readonly StorageDisk[], one: BackendFacts): StorageD
 
 const DEFAULT_PORTS: WrittenBePorts = Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)]));
 
-/** The compiler would assign new ports to every BE after the first, so the entry names the ports in use. */
+/**
+ * Writes out all ports of each BE after the first one on a machine, even default ones. Otherwise the compiler would
+ * assign new ports to these BEs.
+ */
 const withExplicitPorts = (one: WrittenBeInstance, index: number): WrittenBeInstance =>
   index === 0 ? one : { ...one, ports: { ...DEFAULT_PORTS, ...one.ports } };
 
-/**
- * Returns the ports of a BE or compute node. `row` lacks the starlet_port, so the caller takes it from the settings.
- */
+/** Returns the ports that a BE or CN uses. `row` lacks the starlet_port, so the caller passes it as `starlet`. */
 const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): WrittenBePorts => ({
   be_port: row.be_port,
   be_http_port: row.http_port,
@@ -157,7 +161,7 @@ function storageEntry(
   return [{ path: there, ...(isSsd === true && { medium: 'SSD' }) }];
 }
 
-/** Describes the compute node of a machine. cluster.yaml allows only one for each machine. */
+/** Returns the cluster.yaml settings that describe a machine's CN. cluster.yaml allows only one CN on each machine. */
 export function importedCnSettings({ machine, seen, note }: HostImportFacts): Partial<WrittenHost> {
   const [row, ...others] = machine.compute_nodes;
   if (row === undefined) return {};
@@ -169,7 +173,7 @@ export function importedCnSettings({ machine, seen, note }: HostImportFacts): Pa
   const conf = runningConf(node);
   if (conf === null) note(`the memory limit and the cache of the CN on ${machine.address} are not known`);
   const is = runningPorts(row, conf?.get('starlet_port'));
-  // Beside a BE, the compiler would assign new ports to the compute node, so the entry names the ports in use.
+  // If the machine also has a BE, write out even the CN's default ports. Otherwise the compiler would assign new ones.
   const named = bePortNames.filter(
     name => (is[name] ?? 0) > 0 && (machine.backends.length > 0 || is[name] !== defaultPort(name)),
   );

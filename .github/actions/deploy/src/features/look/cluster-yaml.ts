@@ -16,16 +16,16 @@ import { addressRangeText } from '../../report/addresses.ts';
 import { hostsByRelease, membersByMachine } from '../../report/cluster-members.ts';
 import { importedHostEntry } from './host-entry.ts';
 
-/** How the machines were reached. */
+/** The SSH user and port with which the machines were inspected. */
 export interface SshUserAndPort {
   readonly user: string;
   readonly port: number;
 }
 
 /**
- * Writes the cluster.yaml that describes a cluster as it runs now. It guesses nothing: anything that could not be
- * seen becomes a note.
- * @param ssh null if only StarRocks was asked
+ * Returns a cluster.yaml that describes a cluster as it runs now. Values that could not be read are not guessed; the
+ * result has a note about each of them.
+ * @param ssh null if the machines were not inspected over SSH
  * @throws DeployError E_NOT_IMPORTED for a cluster that cluster.yaml cannot describe
  */
 export function importRunningCluster(
@@ -98,8 +98,8 @@ function refuseUnsupportedCluster({ frontends, backends, volume }: ClusterSurvey
 type Refuse = (message: string, hint: string) => never;
 
 /**
- * Refuses node addresses that cluster.yaml cannot describe, such as a mix of names and IP addresses. The FEs' kind is
- * the one to keep: an FE must be registered anew to switch, but a BE can switch while it runs.
+ * Refuses node addresses that cluster.yaml cannot describe, such as a mix of host names and IP addresses. The hint
+ * advises the form that the FEs use, because a BE can switch form while it runs, but an FE must be registered anew.
  */
 function refuseMixedAddresses(
   { frontends, backends }: Pick<ClusterSurvey, 'frontends' | 'backends'>,
@@ -142,8 +142,8 @@ function releaseOfLeader(cluster: ClusterSurvey, note: AddNote): string {
 }
 
 /**
- * Returns the address for `master_host`: that of the oldest voting FE, which founded the cluster or replaces the
- * founder. An FE's name ends with the time when it was added.
+ * Returns the address for `master_host`, the FE that started the cluster. That FE may be gone, so this takes the oldest
+ * voting FE. An FE's name ends with the time when it was added.
  */
 function founderAddress({ frontends }: ClusterSurvey): string {
   const founded = ({ name }: FrontendRow): number => Number(/_(\d+)$/.exec(name)?.[1] ?? Number.POSITIVE_INFINITY);
@@ -176,7 +176,7 @@ const sshDefaults = ({ user, port }: SshUserAndPort): Pick<WrittenDefaults, 'ssh
 const reachedMachines = (machines: InventoryByAddress): MachineInventory[] =>
   Object.values(machines).flatMap(one => (one.known ? [one.value] : []));
 
-/** Names images that are not StarRocks' own. */
+/** Returns the `images` key of cluster.yaml if the nodes run other Docker images than StarRocks' official ones. */
 function imagesOf(machines: InventoryByAddress, release: string, note: AddNote): { images?: Record<string, string> } {
   const found = (['fe', 'be'] as const).flatMap(kind => {
     const nodes = reachedMachines(machines).flatMap(({ nodes: all }) => all.filter(node => node.kind === kind));
@@ -229,10 +229,10 @@ function noteUnseen({ fe_settings, be_settings }: ClusterSurvey, machines: Inven
   }
 }
 
-/** StarRocks shows the secrets that it knows of as asterisks. */
+/** Whether a storage volume property is a secret: either StarRocks masks it with asterisks, or it looks like one. */
 const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.test(value) || holdsSecret(name, value);
 
-/** Describes the storage volume of a cluster on object storage; null if BEs hold the data. */
+/** Returns the `shared_data` section of cluster.yaml, made from the storage volume; null if BEs hold the data. */
 function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void): WrittenSharedData | null {
   if (volume?.known !== true || volume.value === null) return null;
   const { location, properties } = volume.value;
@@ -249,7 +249,7 @@ function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void
   };
 }
 
-/** Leaves out the defaults of a cluster on object storage, where a machine has a compute node and no BE. */
+/** Adapts a `hosts` entry to a shared-data cluster, by omitting what is the default there: one CN and no BE. */
 function asSharedDataHost({ be: _, cn = 'none', ...entry }: WrittenHost): WrittenHost {
   return cn === true ? entry : { ...entry, cn };
 }

@@ -8,17 +8,20 @@ import type { MachineMembers } from '../../report/cluster-members.ts';
 export interface HostImportFacts {
   readonly machine: MachineMembers;
   readonly cluster: ClusterSurvey;
-  /** null if the machine was not seen over SSH. */
+  /** The facts that were read from the machine over SSH; null if it was not inspected. */
   readonly seen: MachineInventory | null;
   readonly release: string;
-  /** Takes a sentence about something that cluster.yaml does not say, or that a person must check. */
+  /** Adds a note for the user about something that the imported cluster.yaml omits, or that must be checked. */
   readonly note: (text: string) => void;
 }
 
-/** Returns the path on the machine of a path that a process sees; null if it is in the container's own layer. */
+/**
+ * Translates a path inside a container into the path on the host machine; null if no mount covers it. Without a
+ * container, the path is returned as it is.
+ */
 export const pathOnMachine = (path: string, container: InventoryContainer | null): string | null =>
   container === null ? path : hostPathOf(path, container.mounts);
 
-/** Returns the settings in the conf file of a node as it reads them; null if the file could not be read. */
+/** Returns the settings in a running node's conf file, with variables expanded; null if the file could not be read. */
 export const runningConf = (node: RunningNode | undefined): ReadonlyMap<string, string> | null =>
   node?.conf == null ? null : parseHandWrittenConf(node.kind, node.conf, { ...node.env, STARROCKS_HOME: node.home });

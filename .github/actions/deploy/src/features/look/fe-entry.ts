@@ -12,10 +12,10 @@ import { importedConf, importedJvmOptions } from './imported-conf.ts';
 
 export const DEFAULT_DEPLOY_DIR = schema.definitions.deploy_dir.default;
 
-/** Where the compiler expects the metadata, below `deploy_dir`. */
+/** The default folder of an FE's metadata, relative to `deploy_dir`. */
 const DEFAULT_META = '/data/fe/meta';
 
-/** Describes the FE of a machine. */
+/** Returns the cluster.yaml settings that describe the FE running on a machine. */
 export function importedFeSettings(source: HostImportFacts): Partial<WrittenHost> {
   const { machine, seen, note } = source;
   if (machine.frontend === null) return { fe: 'none' };
@@ -35,8 +35,8 @@ export function importedFeSettings(source: HostImportFacts): Partial<WrittenHost
 }
 
 /**
- * Returns the settings that differ from the defaults, under their names in the conf file. If that file cannot be
- * read, they come from the running FE.
+ * Returns an FE's settings that differ from StarRocks' defaults, as fe.conf names them. If fe.conf cannot be read, the
+ * values that the running FE reports are used instead.
  */
 function changedSettings(source: HostImportFacts, node: RunningNode | undefined): SettingValues {
   const { machine, cluster, release, note } = source;
@@ -88,7 +88,8 @@ function metadataEntry({ meta, container }: RunningNode, who: string, source: Ho
 }
 
 /**
- * Whether a BE keeps data inside this folder at a place that the compiler would refuse if the folder were `deploy_dir`.
+ * Whether `folder` cannot become `deploy_dir`, because a BE keeps its data inside it at a path that the compiler would
+ * then refuse.
  */
 function isInTheWayOfData(folder: string, { machine, cluster, seen }: HostImportFacts): boolean {
   const paths = machine.backends.flatMap(({ id }) => {

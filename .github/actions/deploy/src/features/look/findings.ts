@@ -11,12 +11,12 @@ import { type ClusterMembers, hostsByRelease, memberState } from '../../report/c
 
 /** A fault or a risk that `look` has found. */
 export interface LookFinding {
-  /** `bad`: something does not work now. */
+  /** The severity. `bad` means that something does not work now, and `warning` marks a risk. */
   readonly level: 'bad' | 'warning';
   /** A stable identifier of the finding, for programs. */
   readonly code: string;
   readonly text: string;
-  /** The advice; '' if the text gives it. */
+  /** Advice on what to do; '' if there is none besides `text`. */
   readonly todo: string;
 }
 
@@ -38,7 +38,7 @@ export const sortFindingsBySeverity = (all: readonly LookFinding[]): LookFinding
   ...all.filter(({ level }) => level === 'warning'),
 ];
 
-/** Returns the faults and risks that StarRocks' own answers show. */
+/** Returns the faults and risks that can be found by querying StarRocks, without inspecting the machines. */
 export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): LookFinding[] =>
   sortFindingsBySeverity([
     ...nodeFindings(seen),
@@ -130,8 +130,8 @@ function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): Lo
   return backends.flatMap(({ id, host, version }): LookFinding[] => {
     const answer = seen[id];
     if (answer?.known !== true) return [];
-    // Warn later from 4.0 on: the cache of external tables then fills a disk up to 90 %, and shrinks when tablets need
-    // room.
+    // Warn at 90 % instead of 80 % from StarRocks 4.0 on. Its cache for external tables fills a disk up to 90 % by
+    // design, and shrinks when tablets need room.
     const fills = isAtLeast(releaseWithoutBuild(version ?? ''), '4.0.0') ? 90 : 80;
     return answer.value.flatMap((disk): LookFinding[] => {
       const name = `${disk.path} of the BE on ${host}`;
@@ -231,7 +231,10 @@ function settingFindings({ frontends, backends, fe_settings, be_settings }: Clus
   ];
 }
 
-/** Defaults change with the release, so only nodes of one release are compared. */
+/**
+ * Finds the settings that differ between nodes. Only nodes of the same release are compared, because defaults change
+ * between releases.
+ */
 function differencesWithinRelease(
   nodes: ReadonlyMap<string, SettingValues>,
   versions: ReadonlyMap<string, string | null>,
@@ -253,22 +256,25 @@ const loginFindings = ({ open, user }: ClusterSurvey): LookFinding[] =>
       ]
     : [];
 
-/** A node that does not name a setting has its default. */
+/** The text that is shown as the value of a setting that a node has not set. */
 const UNSET = 'the default';
 
 /** A setting with several values on nodes that should be equal. */
 interface DifferingSetting {
   readonly key: string;
-  /** The most common value first. */
+  /** Each value with the nodes that have it, the most common value first. */
   readonly values: readonly { readonly value: string; readonly nodes: readonly string[] }[];
 }
 
-/** Each node has its own value: addresses, ports and folders, and what an FE derives from its processors. */
+/**
+ * Matches the settings that are expected to differ between nodes, and so are not compared: addresses, ports, folders,
+ * and values that an FE derives from its number of CPUs.
+ */
 const PER_NODE_SETTING =
   /_(dir|path|port)$|^(priority_networks|frontend_address|cluster_id|iceberg_worker_num_threads|query_deploy_threadpool_size|profile_process_blocking_queue_size)$/;
 
 /**
- * Compares nodes of one kind and one release.
+ * Returns the settings whose values differ between nodes, which should be of one kind and one release.
  * @param nodes settings by name of the node; a missing key has StarRocks' default
  */
 export function differingSettings(nodes: ReadonlyMap<string, SettingValues>): DifferingSetting[] {
@@ -293,7 +299,7 @@ export function differingSettings(nodes: ReadonlyMap<string, SettingValues>): Di
     });
 }
 
-/** Returns `key: usual, but other on 10.0.0.12.` */
+/** Describes a setting that differs between nodes, such as `mem_limit: 90%, but 50% on 10.0.0.12.` */
 export function differingSettingText({ key, values }: DifferingSetting): string {
   const [first, ...others] = values.map(({ value, nodes }) => ({ value: value === '' ? 'empty' : value, nodes }));
   const rest = others.map(({ value, nodes }) => `${value} on ${addressRangeText(nodes)}`);

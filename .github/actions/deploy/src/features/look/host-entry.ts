@@ -8,7 +8,7 @@ import { importedBeSettings, importedCnSettings } from './be-entry.ts';
 import type { HostImportFacts } from './entry-source.ts';
 import { DEFAULT_DEPLOY_DIR, importedFeSettings } from './fe-entry.ts';
 
-/** Describes one machine as it runs now, with everything that differs from the defaults of cluster.yaml. */
+/** Returns the `hosts` entry of cluster.yaml for a running machine, with everything that differs from the defaults. */
 export function importedHostEntry(source: HostImportFacts): WrittenHost {
   const { machine, seen, note } = source;
   const [location, ...others] = [...new Set(machine.backends.map(row => row.location))];
@@ -35,19 +35,24 @@ export function importedHostEntry(source: HostImportFacts): WrittenHost {
   };
 }
 
-/** Nodes that run as another user than root keep that user, who owns their data. */
+/**
+ * Returns `run_as` if the machine's nodes run as a user other than root. They must keep that user, who owns their data.
+ */
 function runAsEntry({ machine, seen, note }: HostImportFacts): Partial<WrittenHost> {
   const [user, ...others] = new Set((seen?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
   if (others.length > 0) note(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
-  // Set `run_as` only if the machine was inspected as root: the next container must start as root, because only root
-  // may give files to another user.
+  // Set `run_as` only if the machine was inspected as root. With `run_as`, the container that a deploy creates must
+  // start as root, because only root may change the owner of files.
   const isKnown = seen?.root === true && user !== undefined && /^[1-9]/.test(user);
   return isKnown && others.length === 0 ? { run_as: user } : {};
 }
 
 const LIMITS = schema.definitions.ulimits.properties;
 
-/** Docker may be unable to raise limits above those that run now, so lower ones are kept. */
+/**
+ * Returns `ulimits` for those limits of the running nodes that are below the defaults of cluster.yaml. The lower values
+ * are kept, because Docker may be unable to raise them on this machine.
+ */
 function ulimitsEntry({ seen }: HostImportFacts): Partial<WrittenHost> {
   const lower = (['nofile', 'nproc'] as const).flatMap(name => {
     const { minimum, default: byDefault } = LIMITS[name];
@@ -68,7 +73,9 @@ function environmentEntry(kind: 'fe' | 'be', { seen }: HostImportFacts): Partial
 /** Paths in a container for which cluster.yaml has other keys, or that a deploy mounts itself. */
 const KNOWN_MOUNT = /\/(meta|log|plugins|storage(-\d+)?|(fe|be|cn)\.conf)$|^\/opt\/starrocks\/run\//;
 
-/** Describes the other mounts: files beside the conf file, certificates, keytabs. */
+/**
+ * Returns `fe_files` or `be_files` for a container's extra mounts, such as certificates, keytabs and other conf files.
+ */
 function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostImportFacts): Partial<WrittenHost> {
   const node = seen?.nodes.find(one => one.kind === kind);
   const disks = machine.backends.flatMap(({ id }) => {

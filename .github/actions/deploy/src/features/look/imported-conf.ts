@@ -12,13 +12,14 @@ import { runningConf } from './entry-source.ts';
 type ConfEntries = Readonly<Record<string, string | number | boolean>>;
 
 /**
- * Returns settings as `fe_conf` or `be_conf` takes them, without those that the compiler writes itself.
- * @returns null for no lines
+ * Converts a node's settings into the `fe_conf` or `be_conf` of cluster.yaml, without those that the compiler writes
+ * itself.
+ * @returns null if no setting is left
  */
 export function importedConf(key: 'fe_conf' | 'be_conf', settings: SettingValues): ConfEntries | null {
   const written = parseCompiledConf(key === 'fe_conf' ? renderFeConf({}) : renderBeConf({}), {});
   const lines = Object.entries(settings).filter(([name, value]) => {
-    // Upper-case lines are for the shell, and a BE in a container has no log files.
+    // Skip upper-case names, which are shell variables, and a BE's log settings: in a container it has no log files.
     if (/^[A-Z]/.test(name) || (key === 'be_conf' && name.startsWith('sys_log_'))) return false;
     return (
       confKeyRefusal(name, key) === undefined && !isStorageKey(name) && value !== '' && written.get(name) !== value
@@ -34,17 +35,17 @@ function typedValue(value: string): string | number | boolean {
 }
 
 export interface ImportedJvmOptions {
-  /** -Xmx in MiB; only the FE's counts. */
+  /** The heap size (-Xmx) in MiB. It is imported only for an FE. */
   readonly heap: number;
-  /** For `fe_java_options` or `be_java_options`; '' for none. */
+  /** The value for `fe_java_options` or `be_java_options` in cluster.yaml; '' if there are no extra options. */
   readonly options: string;
-  /** Why options were left out. Each text continues the words `JVM options of NODE`. */
+  /** Notes on options that were not imported. Each completes a sentence that starts with `JVM options of NODE`. */
   readonly left_out: readonly string[];
 }
 
 /**
- * Returns the heap, and the JVM options that the compiler does not write itself.
- * @param release of StarRocks, whose image may have another Java than the machine
+ * Returns a running node's heap size, and those of its JVM options that the compiler does not write itself.
+ * @param release the StarRocks release, whose Docker image may have another Java version than the machine
  * @returns null if the conf file could not be read
  */
 export function importedJvmOptions(node: RunningNode, release: string): ImportedJvmOptions | null {
@@ -54,14 +55,14 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
   const ours =
     kind === 'fe' ? parseCompiledConf(renderFeConf({}), { STARROCKS_HOME: home }) : new Map<string, string>();
   const further = extraJvmOptions(kind === 'fe' ? 'fe' : 'be', ours, found).filter(
-    // The compiler opens these packages in every BE.
+    // Skip `--add-opens` options, because the compiler writes these itself for every BE.
     option => !option.startsWith('--add-opens='),
   );
   const open = further.filter(option => secretProperties(option).length === 0 && !/[$`"]/.test(option));
   const java = javaVersionOf(release);
   const wrong = new Map(
     jvmOptionProblems(open, java)
-      // An option that no known Java has may belong to the JVM of a custom image.
+      // Keep an option that no known Java version has, because it may belong to the JVM of a custom image.
       .filter(objection => objection.kind !== 'strange')
       .map(objection => [objection.option, objection] as const),
   );

@@ -42,7 +42,10 @@ const metadataDiskFindings = (reached: ReachedMachines): LookFinding[] =>
     }),
   );
 
-/** Settings that end or stall StarRocks, from its documentation (environment_configurations.md). */
+/**
+ * Checks for operating system conditions that can kill or stall StarRocks, according to its documentation
+ * (environment_configurations.md).
+ */
 const KERNEL_CHECKS: readonly (readonly [
   code: string,
   is: (facts: SettingValues) => boolean,
@@ -113,14 +116,14 @@ function differenceFindings(reached: ReachedMachines): LookFinding[] {
   ];
 }
 
-/** Returns the settings that StarRocks itself does not show. */
+/** Returns a node's settings that StarRocks does not report: its JVM options, its open-file limit and its image. */
 const settingsOf = ({ kind, conf, limits, container }: RunningNode): SettingValues => ({
   ...parseJvmOptions(javaOptionsOf(parseHandWrittenConf(kind, conf ?? '', {}))),
   'open files': limits.nofile,
   image: container?.image ?? 'no container',
 });
 
-/** Options such as `-Xmx8192m` and `-Dname=value` have a value. All others get the value `set`. */
+/** Parses JVM options into names and values, as for `-Xmx8192m` and `-Dname=value`. Flags get the value `set`. */
 const parseJvmOptions = (line: string): SettingValues =>
   Object.fromEntries(
     line.split(/[\s"']+/).flatMap(option => {

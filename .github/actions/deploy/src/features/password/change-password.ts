@@ -35,8 +35,8 @@ export interface PasswordChangeRequest extends PasswordChange {
 }
 
 /**
- * Changes the password of the deploy user on a running cluster, and verifies it by logging in at every FE. If the run
- * is killed, the next one finishes the change.
+ * Changes the password of the SQL user that this program logs in as, and verifies it by logging in at every FE. If the
+ * run is killed, the next one finishes the change.
  * @throws DeployError for a problem that a person must fix first
  */
 export async function changePassword(
@@ -60,7 +60,7 @@ export async function changePassword(
 }
 
 interface Progress {
-  /** Empty if there is nothing to do. */
+  /** The steps of the password change; empty if the user already has the new password. */
   readonly steps: TaskSteps;
   hosts: readonly HostReport[];
   readonly problems: Problem[];
@@ -74,11 +74,13 @@ interface Run {
   /** How to log in to an FE, with the old password. */
   readonly login: FeQueryOptions;
   readonly progress: Progress;
-  /** How long an FE that lags may take to learn the new password. */
+  /** How long to retry the login at an FE that has not yet replayed the password change. */
   readonly replay: RetryPolicy;
 }
 
-/** A follower replays the leader's journal, usually within a second. */
+/**
+ * How long to wait for a follower FE to replay the password change from the leader. It usually takes under a second.
+ */
 const REPLAY: RetryPolicy = { limitMs: 30_000, pauseMs: 500 };
 
 /** Changes the password and returns the report. Problems go into the report; only bugs in this program are thrown. */
@@ -147,7 +149,10 @@ interface Leader {
   readonly password: string | null;
 }
 
-/** @throws DeployError E_PASSWORD_WRONG, E_NO_LEADER, or the reason why no machine was reached */
+/**
+ * Finds the leader FE, and the password that it accepts now.
+ * @throws DeployError E_PASSWORD_WRONG, E_NO_LEADER, or the reason why no machine was reached
+ */
 async function findLeader(fes: readonly MachineRoute[], { machines, change, login }: Run): Promise<Leader> {
   const seen = await Promise.all(
     fes.map(async ask => ({ ask, has: await findWorkingPassword(ask, login, [change.old, change.wanted]) })),
@@ -173,7 +178,7 @@ async function findLeader(fes: readonly MachineRoute[], { machines, change, logi
   throw new DeployError({ ...first, step: 'password', detail: others.map(({ message }) => message) });
 }
 
-/** @throws DeployError E_NEW_PASSWORD */
+/** Checks the new password against StarRocks' password rule. @throws DeployError E_NEW_PASSWORD if it is too weak */
 async function checkPasswordPolicy({ ask, password }: Leader, { change, login }: Run): Promise<void> {
   const lack = await passwordWeakness(ask, { ...login, password }, change.wanted);
   if (lack === null) return;
@@ -189,8 +194,8 @@ const planned = ({ password }: Leader, { user, newVariable }: PasswordChangeRequ
 });
 
 /**
- * Logs in at every registered FE with a new connection.
- * @returns the outcome for each
+ * Tests the new password by logging in at every FE of the cluster with a new connection.
+ * @returns the outcome for each FE
  */
 async function loginEverywhere(
   fes: readonly MachineRoute[],
@@ -245,7 +250,7 @@ function reportOf({ options, machines, change, progress }: Run, started: Date): 
   };
 }
 
-/** The secret that the workflows read, whichever variable cluster.yaml names. */
+/** The GitHub secret from which the workflows read the password, whichever environment variable cluster.yaml names. */
 const GITHUB_SECRET_NAME = 'STARROCKS_PASSWORD';
 
 function todo({ old, wanted, oldVariable, newVariable }: PasswordChangeRequest): string {
@@ -308,7 +313,7 @@ export interface NewPassword {
 export const newPasswordVariable = (oldVariable: string): string => `${oldVariable}_NEW`;
 
 /**
- * Reads the new password as a deploy will read it later.
+ * Normalizes the new password in the same way as a later deploy will when it reads the secret, and validates it.
  * @throws DeployError E_NEW_PASSWORD if people or programs could not log in with it
  */
 export function readNewPassword(value: string | undefined, variable: string): string {

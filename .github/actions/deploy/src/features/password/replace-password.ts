@@ -6,7 +6,7 @@ import { isPasswordError, logInToFe, type SqlAccess, setPassword } from '../../r
 import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
 import { errorMessageAsClause } from '../../remote/starrocks/sql-failure.ts';
 
-/** How a run reaches one FE, whatever its user's password is. */
+/** Everything that is needed to log in to one FE, except the password. */
 type AccessWithoutPassword = Omit<SqlAccess, 'password'>;
 
 export interface PasswordChange {
@@ -21,7 +21,7 @@ interface PasswordLogin {
   readonly password: string | null;
 }
 
-/** Polls for the new password faster than other statements poll for their effect. */
+/** The retry policy while waiting for the new password to work. Its pauses are shorter than for other statements. */
 const PASSWORD_RETRY: RetryPolicy = { ...ELECTION_RETRY, pauseMs: 200 };
 
 /**
@@ -60,9 +60,9 @@ export const findWorkingPassword = (
   );
 
 /**
- * Gives the user the wanted password, through one FE for all. Only a new login proves success, because an answer may
- * get lost. Tries again while no FE leads.
- * @throws DeployError if StarRocks refuses it, or the time limit ends
+ * Sets the SQL user's password through one FE, which changes it for the whole cluster. Success is verified by a new
+ * login, because the answer to the statement may get lost. Retries while the cluster has no leader.
+ * @throws DeployError if StarRocks refuses the change, or after the time limit
  */
 export async function replacePassword(
   way: AccessWithoutPassword,
@@ -86,9 +86,9 @@ export async function replacePassword(
 }
 
 /**
- * Checks StarRocks' own rule for passwords, if the FE has it switched on (`enable_validate_password`). The FE itself
- * can apply it only to plain text, and it gets a hash.
- * @returns what `wanted` lacks, or null
+ * Checks a new password against StarRocks' strength rule, if the FE has `enable_validate_password` switched on. The FE
+ * cannot do this check itself, because this program sends it only the password's hash.
+ * @returns a clause that says why `wanted` is too weak; null if it passes
  */
 export const passwordWeakness = (
   fe: MachineRoute,

@@ -19,7 +19,7 @@ export const NOT_IN_OTHER_CLUSTER: Condition = {
     return of !== null && `${host.address} belongs to ${of}, not to ${desired.cluster}.`;
   },
   why: 'A deploy touches no machine of another cluster.',
-  // The advice must not harm the other cluster.
+  // The advice never touches the other cluster's containers or data, which may still be in use.
   fix: ({ host, machine, fleet: { desired } }) => {
     const name = markerOfOtherCluster(machine, desired)?.cluster;
     const otherwise =
@@ -49,7 +49,7 @@ export const HAS_ROOT_RIGHTS: Condition = {
   before: 'anything',
   refuses: 'E_NOT_ROOT',
   asks: { sudo: 'may_sudo' },
-  // Any user with enough rights passes, such as the owner of a sandbox.
+  // A user other than root passes too if it has the needed rights, such as the owner of a local sandbox.
   wrong: ({ host, machine }) => lacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
   why: 'Root owns the files and processes of containers, and the group docker is not enough to see them.',
   fix: ({ host, answer }) => ({

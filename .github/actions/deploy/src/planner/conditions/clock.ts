@@ -3,7 +3,7 @@ import type { ObservedMachine } from '../world/world.ts';
 import { type Condition, conditionFromFacts, type Fix, type MachineEvidence, safeFix } from './condition.ts';
 import { enableTimeSync } from './packages.ts';
 
-/** BDB JE refuses a peer whose clock is off by more (max_bdbje_clock_delta_ms). */
+/** The largest allowed clock difference between FEs. Their journal (BDB JE) refuses more (max_bdbje_clock_delta_ms). */
 const DELTA_MS = 5000;
 
 interface ClockOffset {

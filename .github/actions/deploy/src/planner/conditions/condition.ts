@@ -10,7 +10,7 @@ import type { ObservedMachine } from '../world/world.ts';
 export const CONNECT_RESULTS = ['open', 'refused', 'timeout', 'unreachable', 'unknown'] as const;
 export type ConnectResult = (typeof CONNECT_RESULTS)[number];
 
-/** One machine, with everything that can be known about it. */
+/** The input of a check on one machine: its declaration, its observed state, and the results of extra probes. */
 export interface MachineEvidence {
   readonly host: CompiledHost;
   readonly machine: ObservedMachine;
@@ -23,13 +23,18 @@ export interface MachineEvidence {
 }
 
 interface Answer {
-  /** By the names in `asks`; '?' or missing if the machine could not tell. */
+  /**
+   * The output of each probe command, by its name in a condition's `asks`; '?' or missing if the machine could not
+   * tell.
+   */
   readonly machine: Readonly<Record<string, string>>;
-  /** By `address:port`. */
+  /** The result of each attempt to connect from this machine, by the target's `address:port`. */
   readonly reach: Readonly<Record<string, ConnectResult>>;
 }
 
-/** The tasks of a deploy on a machine. Each task needs everything that the earlier ones in this list need. */
+/**
+ * What a deploy may do on a machine, from least to most demanding. A task needs the conditions of all earlier ones too.
+ */
 const TASKS = ['anything', 'change', 'start', 'reboot', 'add'] as const;
 export type MachineTask = (typeof TASKS)[number];
 
@@ -41,7 +46,7 @@ export interface Condition {
   readonly name: string;
   /** The machines to which it applies; `named`: those that cluster.yaml calls by a host name. */
   readonly on: 'all' | 'nodes' | 'fe' | 'be' | 'named';
-  /** The smallest task that needs the condition; null if only `doctor` checks it. */
+  /** The first task in `TASKS` before which a deploy checks the condition; null if only `doctor` checks it. */
   readonly before: MachineTask | null;
   /** The code with which a deploy refuses; null if it only warns. */
   readonly refuses: Code | ((examined: MachineEvidence) => Code);
@@ -53,14 +58,20 @@ export interface Condition {
   readonly asks: Readonly<Record<string, string>> | null;
   /** Like `asks`, for facts that only the fix reads. The fix must also work without them. */
   readonly fixAsks?: Readonly<Record<string, string>>;
-  /** Returns one sentence that names the machine by its address, false if all is well, or null if that is unknown. */
+  /**
+   * Checks the condition. Returns a sentence about the fault, with the machine's address; false if the condition holds;
+   * null if that is unknown.
+   */
   readonly wrong: (examined: MachineEvidence) => string | false | null;
   /** One sentence: why it matters. */
   readonly why: string;
   readonly fix: Fix | ((examined: MachineEvidence) => Fix);
 }
 
-/** Builds a condition on the facts that its own commands print. If a fact is missing, the result is unknown. */
+/**
+ * Builds a condition that judges the output of its own shell commands (`asks`). If an output is missing, the result is
+ * unknown.
+ */
 export const conditionFromFacts = <Fact extends string>(
   condition: Omit<Condition, 'asks' | 'wrong'> & {
     readonly asks: Readonly<Record<Fact, string>>;
@@ -142,7 +153,10 @@ export interface Fix {
   readonly todo: string;
   /** The command that does it; '' if there is none. */
   readonly command: string;
-  /** The command as data, for `doctor --fix`. Absent if a person must decide, because it could harm other programs. */
+  /**
+   * The fix as a list of changes that `doctor --fix` makes. Absent if it could harm other programs, so a person
+   * decides.
+   */
   readonly changes?: readonly MachineChange[];
 }
 

@@ -14,7 +14,7 @@ import {
 /** Prints `SOURCE FREE_KIB MOUNT` for each file system, with a semicolon behind it. */
 export const LIST_DISKS_COMMAND = `df -Pk 2>/dev/null | awk 'NR > 1 { printf "%s %s %s;", $1, $4, $6 }'`;
 
-/** File systems without a disk, and places that are not for data. */
+/** `NO_DISK` matches file systems that are not on a disk, and `NOT_FOR_DATA` the mount points of the system. */
 const NO_DISK = /^(tmpfs|devtmpfs|udev|shm|none|efivarfs|squashfs|\/dev\/loop\d+)$/;
 const NOT_FOR_DATA = /^\/(boot|dev|proc|run|sys|snap|tmp|var\/lib\/docker)(\/|$)/;
 
@@ -62,7 +62,7 @@ const unwritableFolders = ({ machine: { disks } }: MachineEvidence, access: Disk
     .filter((path, _, all) => !all.some(parent => path.startsWith(`${parent}/`)))
     .join(', ');
 
-/** The mount point of deploy_dir. */
+/** Returns a shell expression that gives the mount point of the file system with deploy_dir. */
 const mountOf = ({ host }: MachineEvidence): string =>
   `"$(df -P ${shellQuote(host.deploy_dir)} | awk 'NR == 2 { print $6 }')"`;
 
@@ -107,7 +107,9 @@ export const STORAGE_DISKS_HAVE_SPACE: Condition = {
 const largest = (printed: string): readonly [mount: string, free: number] =>
   [...parseDataDisks(printed)].filter(([mount]) => mount !== '/').toSorted(([, a], [, b]) => b - a)[0] ?? ['/', 0];
 
-/** Whether the folder once had data. The planner decides about these: it knows whether the cluster needs that data. */
+/**
+ * Whether this BE folder has lost its data. The planner reports such folders, because it knows if the data is needed.
+ */
 function hadData({ host, machine }: MachineEvidence, path: string): boolean {
   return nodeServicesOf(host).some(({ name, folders }) => {
     const data = name === 'starrocks-fe' ? undefined : machine.be[name];

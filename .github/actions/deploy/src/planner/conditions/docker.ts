@@ -42,7 +42,10 @@ function repairDocker(examined: MachineEvidence): Fix {
   return safeFix(`Install Docker Engine and the Compose plugin (v2)${how}`, [...outlive, ...changes]);
 }
 
-/** Only for a machine without a daemon.json: this program cannot know what existing settings are for. */
+/**
+ * Writes a daemon.json that turns on Docker's live-restore. Use it only where that file does not exist yet, because it
+ * would overwrite the settings there.
+ */
 const LIVE_RESTORE: readonly MachineChange[] = [
   commandChange('install', '-d', '/etc/docker'),
   { kind: 'write', path: '/etc/docker/daemon.json', lines: ['{ "live-restore": true }'] },
@@ -61,7 +64,7 @@ export const DOCKER_WORKS: Condition = {
   fix: repairDocker,
 };
 
-/** The capability to give a container a higher limit than one's own. */
+/** Bit number of the Linux capability that lets Docker give a container higher ulimits than Docker itself has. */
 const CAP_SYS_RESOURCE = 24n;
 
 /** Open files that the compiled containers of a machine ask for: `ulimits.nofile` of cluster.yaml. */

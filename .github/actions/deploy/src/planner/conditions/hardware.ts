@@ -48,7 +48,7 @@ export const HAS_AVX2 = conditionFromFacts({
   },
 });
 
-/** `0,2-3` as numbers. */
+/** Expands a list with ranges, such as `0,2-3`, into its numbers. */
 const numbersIn = (list: string): number[] =>
   list.split(',').flatMap(part => {
     const [first = 0, last = first] = part.split('-').map(Number);

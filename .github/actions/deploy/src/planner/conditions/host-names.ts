@@ -7,9 +7,9 @@ import { addToEtcHosts, HOSTS_TEMPLATE_FACT } from './next-boot.ts';
 /** The answers that one machine gets when it looks up a name. */
 export interface NameLookup {
   readonly name: string;
-  /** null if it knows no address. */
+  /** The IP that the name resolves to; null if it does not resolve. */
   readonly address: string | null;
-  /** The name of that address; null if it has none. */
+  /** The name that a reverse lookup of `address` gives; null if there is none. */
   readonly back: string | null;
 }
 
@@ -42,7 +42,7 @@ interface NameFault {
   readonly lines: readonly string[];
 }
 
-/** Returns the first thing that is wrong with the names there, because it may explain the others. */
+/** Returns the first fault in how the machine resolves the cluster's host names, because it may explain all others. */
 function firstNameFault(facts: Readonly<Record<string, string>>, { host }: MachineEvidence): NameFault | null {
   const all = parseNameLookups(facts['known_names'] ?? '');
   const owners = new Map(parseNameLookups(facts[OWN_ADDRESSES_FACT] ?? '').map(one => [one.name, one.address]));
@@ -123,7 +123,7 @@ function oldCopies({ host, answer, files }: MachineEvidence): OldCopy[] {
     const [container = '', path = '', ...differing] = one.split(' ');
     const names = parseNameLookups(differing.join(' ')).flatMap(({ name, address: copied }) => {
       const address = found.get(name) ?? null;
-      // The start scripts write the machine's own name, and those of `extra_hosts`.
+      // Ignore the machine's own name and those in `extra_hosts`: the start scripts write these into the container.
       const isWritten = name === host.address || compose.includes(`- ${copied} ${name}\n`);
       return isWritten || address === null || address === copied ? [] : [{ name, address }];
     });
@@ -136,7 +136,10 @@ const oldNames = (examined: MachineEvidence): string[] => [
   ...new Set(oldCopies(examined).flatMap(({ names }) => names.map(({ name }) => name))),
 ];
 
-/** Takes FILE NAMES LINE…. It writes into the same file, because the container has that one mounted. */
+/**
+ * Shell script with the arguments FILE NAMES LINE…, which replaces the lines for NAMES in a hosts file. It writes in
+ * place, because a container has this very file mounted.
+ */
 const REPLACE_LINES = `file=$1 names=$2; shift 2
 others=$(awk -v names=" $names " '{ for (i = 2; i <= NF && $i !~ /^#/; i++) if (index(names, " " $i " ")) next } 1' "$file") &&
   printf '%s\\n' "$@" "$others" >"$file"`;
@@ -156,7 +159,8 @@ export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromFacts({
   name: 'names in running containers',
   on: 'named',
   before: 'change',
-  // Refuses only if a new machine could not join. Otherwise this deploy may be the one that brings a node back.
+  // Refuse only if an outdated name belongs to a new machine, which then could not join. Otherwise only warn, because
+  // this deploy may be needed to bring a node back.
   refuses: examined =>
     oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0) ? 'E_NAMES' : null,
   asks: { ...NAME_LOOKUPS_FACT, copied_names: 'copied_names "$3"' },

@@ -12,16 +12,16 @@ import {
 export const sysctlFix = (name: string, value: string | number): Fix =>
   safeFix(`Set ${name}, also for the time after a reboot`, [{ kind: 'setting', name, value: String(value) }]);
 
-/** The command that prints a setting, for `asks`. */
+/** Returns the probe command that prints the value of a sysctl on a machine. */
 export const readSysctlCommand = (name: string): string => `value /proc/sys/${name.replaceAll('.', '/')}`;
 
 export const HUGE_PAGES_FILE = '/sys/kernel/mm/transparent_hugepage/enabled';
-/** systemd applies this file at each boot. */
+/** The tmpfiles.d file from which systemd sets transparent huge pages at each boot. */
 const AT_BOOT = '/etc/tmpfiles.d/starrocks.conf';
 
 type Range = readonly [least: number, most: number];
 
-/** Builds the condition for a sysctl, whose fix sets the lowest good value. The fact is named after its last part. */
+/** Builds the condition that a sysctl is within a range. Its fix sets the lowest value of that range. */
 function sysctlCondition(sysctl: string, on: Condition['on'], [least, most]: Range, why: string): Condition {
   const fact = (sysctl.split('.').at(-1) ?? '').replace('-', '_');
   return conditionFromFacts({
@@ -41,7 +41,7 @@ function sysctlCondition(sysctl: string, on: Condition['on'], [least, most]: Ran
 
 const { POSITIVE_INFINITY: ANY } = Number;
 
-/** The values come from StarRocks' environment_configurations.md. */
+/** The conditions on kernel settings. The recommended values come from StarRocks' environment_configurations.md. */
 export const KERNEL_CONDITIONS: readonly Condition[] = [
   conditionFromFacts({
     name: 'swap is off',

@@ -43,7 +43,10 @@ export const routesTo = <Name extends string>(
 const PEERS = 5;
 const TO_NODES = 60;
 
-/** Returns the next machines after this one, in a circle, so that others test every machine. */
+/**
+ * Returns the few machines that follow this one in the list, wrapping around, so that every machine is some probe's
+ * target.
+ */
 const nextPeers = (all: readonly CompiledHost[], address: string): CompiledHost[] => {
   const at = all.findIndex(host => host.address === address);
   return [...all.slice(at + 1), ...all.slice(0, Math.max(0, at))].slice(0, PEERS);
@@ -83,7 +86,10 @@ function nodeRoutes({ fe_ports }: ClusterJson, reached: readonly CompiledHost[])
 
 type RouteFinder = typeof nodeRoutes;
 
-/** Returns the connections from each machine with this tool to the others. */
+/**
+ * Builds a function that lists the connections which a proxy or monitoring service of this kind needs to other
+ * machines.
+ */
 const fromTool =
   (kind: ToolKind, find: (cluster: ClusterJson, places: Placements, from: string) => readonly Route[]): RouteFinder =>
   (cluster, reached) => {
@@ -96,13 +102,13 @@ const fromTool =
     );
   };
 
-/** Prometheus watches all FEs and BEs. */
+/** Lists the connections that Prometheus needs to scrape all FEs and BEs. */
 const scrapes = fromTool('prometheus', ({ fe_ports }, { frontends, backends }, from) => [
   ...frontends.flatMap(({ host }) => routesTo(fe_ports, from, host.address, ['http_port'])),
   ...backends.flatMap(({ host, service: { ports } }) => routesTo(ports, from, host.address, ['be_http_port'])),
 ]);
 
-/** HAProxy sends clients to all FEs. */
+/** Lists the connections that HAProxy needs to forward clients to all FEs. */
 const sends = fromTool('haproxy', ({ fe_ports }, { frontends }, from) =>
   frontends.flatMap(({ host }) => routesTo(fe_ports, from, host.address, ['query_port', 'http_port'])),
 );
@@ -123,7 +129,7 @@ const scrapesBetween = between(scrapes);
 const sendsBetween = between(sends);
 
 /**
- * Returns connections to the virtual IP, which must fail until a keepalived of the cluster has started with it. They
+ * Returns the connections that test whether the virtual IP is free; [] once a keepalived of this cluster uses it. They
  * include the SSH port, on which even a machine with a firewall answers.
  */
 const toFreeAddress = memoize((fleet: Fleet): readonly Route[] => {
@@ -142,7 +148,9 @@ export const routesFromTools = (fleet: Fleet): readonly Route[] => [
   ...toFreeAddress(fleet),
 ];
 
-/** A firewall or a route blocks the connection. A refused port is reachable: nothing listens there yet. */
+/**
+ * Whether a firewall or a missing route blocked the connection. A refused port is reachable: nothing listens there yet.
+ */
 export const isBlockedConnection = (found: ConnectResult | undefined): boolean =>
   found === 'timeout' || found === 'unreachable';
 
@@ -252,7 +260,7 @@ export const SSH_FORWARDS_PORTS: Condition = {
   on: 'all',
   before: 'anything',
   refuses: 'E_SSH_CHANNEL',
-  // The runner tests the forwarding itself, and supplies the fact `forwards`.
+  // No shell command is needed: this program tests the forwarding itself, and stores the result as `forwards`.
   asks: {},
   wrong: ({ host, answer }) => {
     const seen = answer?.machine['forwards'] ?? '?';
@@ -279,7 +287,7 @@ export const REVERSE_LOOKUP_ANSWERS = conditionFromFacts({
   refuses: null,
   asks: { reverse_lookup: 'found "reverse $1 -"; echo "$answer"' },
   wrong: ({ reverse_lookup: seen }, { host }) =>
-    // In a cluster with host names, the start script writes the name itself.
+    // A machine that is declared by host name passes, because its start script writes that name into /etc/hosts.
     seen === 'hangs' &&
     !isNameAddress(host.address) &&
     `A look-up of the name of ${host.address} there does not answer within 4 s.`,

@@ -10,7 +10,7 @@ import {
 import { KERNEL_CONDITIONS, readSysctlCommand } from './kernel.ts';
 import { PORT_CONDITIONS } from './ports.ts';
 
-/** A setting of the kernel, with the value that it gets at boot from a file which is read after ours. */
+/** A sysctl value that another file sets at boot. That file is read after this tool's own, and so overrides it. */
 interface LateSetting {
   readonly name: string;
   readonly value: string;
@@ -25,7 +25,7 @@ const lateSettings = (said: string): LateSetting[] =>
     file,
   }));
 
-/** Whether a condition that holds now would not hold with that value. */
+/** Whether a kernel or port condition that holds now would fail once the next boot sets this sysctl value. */
 function breaks({ name, value }: LateSetting, examined: MachineEvidence): boolean {
   const { machine = {}, reach = {} } = examined.answer ?? {};
   return [...KERNEL_CONDITIONS, ...PORT_CONDITIONS].some(condition => {
@@ -52,11 +52,11 @@ const SETTINGS_STAY = conditionFromFacts({
     return undone.length > 0 && `At the next boot of ${examined.host.address}, ${undone.join(', and ')}.`;
   },
   why: `Linux reads such a file after ${SYSCTL_FILE}, so its value counts.`,
-  // Somebody has written that value for a reason, perhaps for another program.
+  // The fix is not automatic: somebody wrote the overriding value on purpose, perhaps for another program.
   fix: { todo: 'Remove the setting from that file, or from the tool that writes it', command: '' },
 });
 
-/** The fact that `addToEtcHosts` reads. */
+/** The probe that prints the path of cloud-init's template for /etc/hosts. `addToEtcHosts` needs its output. */
 export const HOSTS_TEMPLATE_FACT = { hosts_template: 'hosts_template' } as const;
 
 function addToTemplate({ answer }: MachineEvidence, lines: readonly string[]): MachineChange[] {

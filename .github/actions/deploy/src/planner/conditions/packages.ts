@@ -1,6 +1,8 @@
 import { commandChange, type MachineChange, type MachineEvidence } from './condition.ts';
 
-/** The keys match names in /etc/os-release (ID, ID_LIKE); the first match wins. */
+/**
+ * The install command of each family of distributions. The first pattern that matches ID or ID_LIKE of os-release wins.
+ */
 const MANAGERS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\b(?:debian|ubuntu)\b/, ['apt-get', 'install', '-y']],
   [/\b(?:rhel|fedora|centos|amzn)\b/, ['dnf', 'install', '-y']],
@@ -11,7 +13,7 @@ const MANAGERS: readonly (readonly [RegExp, readonly string[]])[] = [
 
 const factOf = ({ answer }: MachineEvidence, name: string): string => answer?.machine[name] ?? '';
 
-/** ID, ID_LIKE and VERSION_ID: `ubuntu debian 24.04`. */
+/** Returns ID, ID_LIKE and VERSION_ID from the machine's /etc/os-release, such as `ubuntu debian 24.04`. */
 const systemOf = (examined: MachineEvidence): string => factOf(examined, 'system');
 
 /** Updates the package lists, which a new machine lacks. A failure is ignored: one broken repository does no harm. */
@@ -88,7 +90,7 @@ export function installDocker(examined: MachineEvidence): {
   };
 }
 
-/** Returns the end of the advice to install Docker, for a machine where `installDocker` has no changes. */
+/** Returns the words that follow "Install Docker Engine …" in the advice, where `doctor --fix` cannot install it. */
 export const manualDockerAdvice = (examined: MachineEvidence): string =>
   systemOf(examined) === ''
     ? `: ${DOCKER_INSTALL_URL}`

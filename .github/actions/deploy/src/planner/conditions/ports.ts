@@ -26,7 +26,7 @@ const taken = ({ host, machine }: MachineEvidence): Taken[] =>
     }),
   );
 
-/** Returns the end of the advice: the alternative to stopping the other program, if there is one. */
+/** Returns the words that follow "Stop that program" in the advice: how to use another port instead, if possible. */
 function otherPortAdvice({ service, name }: Taken, { machine, fleet: { desired, machines } }: MachineEvidence): string {
   if ('port' in service) return '';
   if (!(name in service.ports)) return `, or write another port into \`${service.kind}_conf\``;
@@ -48,7 +48,7 @@ export const PORTS_ARE_FREE: Condition = {
   on: 'all',
   before: 'anything',
   asks: null,
-  // The cluster works without its tools.
+  // A taken port of a proxy or of monitoring is only a warning, because the cluster works without them.
   refuses: examined => (taken(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN'),
   wrong: examined => {
     const [first, ...more] = taken(examined).map(({ service, name, listener: { port, owner } }) => ({

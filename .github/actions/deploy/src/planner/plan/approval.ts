@@ -30,7 +30,10 @@ interface Waves {
 
 const sha256 = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
 
-/** Identifies generated/ by cluster.json, because labels, policies and SSH settings are in no file of a host. */
+/**
+ * Returns a hash that identifies generated/. It hashes cluster.json, because the hosts' files lack the labels, policies
+ * and SSH settings.
+ */
 export const desiredStateDigest = (desired: ClusterJson): string => sha256(desired);
 
 export const approvalOf = (desired: ClusterJson, { waves, digest }: { readonly digest: string } & Waves): Approval => ({
@@ -40,7 +43,10 @@ export const approvalOf = (desired: ClusterJson, { waves, digest }: { readonly d
   steps: approvable(desired, stepsOf(waves)),
 });
 
-/** Changes only if the deploy would do something else, not with the leader, health or releases of the nodes. */
+/**
+ * Returns the hash that identifies a plan for approval. It covers the compiled configuration and the steps, but not
+ * which FE leads, or the health and releases of the nodes.
+ */
 export const planDigest = (desired: ClusterJson, waves: Waves['waves']): string =>
   sha256([desiredStateDigest(desired), approvable(desired, stepsOf(waves))]);
 

@@ -104,7 +104,10 @@ function worstLeft(all: number, holding: readonly BeNode[], away: readonly BeNod
   return Math.min(all, ...[...worst.values()].map(nodes => replicasLeft(all, holding, [...away, ...nodes])));
 }
 
-/** @param then replicas that remain in the worst case after one more machine fails */
+/**
+ * Returns a sentence about what is unavailable now or after one more failure; null if nothing is.
+ * @param then replicas that remain in the worst case after one more machine fails
+ */
 function nextFailure(
   quorum: NonNullable<WaveImpact['quorum']>,
   { away, allowed, left, all }: NonNullable<WaveImpact['replicas']>,
@@ -172,7 +175,10 @@ function cutOffWrites(v: ClusterView, node: BeNode): string[] {
   ];
 }
 
-/** StarRocks puts the replicas of a tablet on different machines (NodeSelector.chooseNodesNoLocReq). */
+/**
+ * Counts the machines of these BEs, because StarRocks puts each replica of a tablet on another machine
+ * (NodeSelector.chooseNodesNoLocReq).
+ */
 const countMachines = (backends: readonly BeNode[]): number => new Set(backends.map(node => node.host.address)).size;
 
 /** An FE that starts forgets older load labels (label_keep_max_num, DatabaseTransactionMgr.removeExpiredTxns). */

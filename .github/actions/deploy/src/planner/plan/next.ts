@@ -87,9 +87,9 @@ import type { ClusterView } from '../world/cluster-view.ts';
 import type { PlannerDecision } from '../world/step.ts';
 
 /**
- * Decides the next thing to do from one observation. It is pure, so a plan can be shown before a run starts, and a
- * killed run is repaired by asking again. The first rule with an answer decides. A deploy postpones what it cannot do
- * now, and goes on. A repair command refuses instead, because it has no other task.
+ * Decides the next action from one observation of the cluster: the first rule with an answer wins. The function is
+ * pure, so a plan can be shown in advance, and a new run continues a killed one. A deploy postpones what it cannot do
+ * now and goes on, while a repair command refuses.
  */
 export function decideNext(v: ClusterView): PlannerDecision {
   const { intent } = v.request;
@@ -116,7 +116,7 @@ const CONVERGE: readonly Rule[] = [
   unblacklistHealthyBackends,
   applyBySql('password'),
   applyBySql('volume'),
-  // After the storage volume, because the user gets a database for `--check-writes`.
+  // The deploy user is created after the storage volume, because it gets a database for `--check-writes`.
   applyBySql('user'),
   updateBackendAddresses,
   cancelDrains,
@@ -125,7 +125,7 @@ const CONVERGE: readonly Rule[] = [
   startFrontendsThatAreDown,
   registerFrontends,
   awaitFrontends,
-  // A new node needs the memory that others of its machine give up.
+  // Change memory limits before adding nodes: a new node needs the memory that the others on its machine give up.
   applyMemoryLimits,
   addNodes,
   replaceLostBackends,
@@ -145,7 +145,7 @@ const CONVERGE: readonly Rule[] = [
   checkpointMetadataBeforeReleaseChange,
   saveBalancingSettings,
   suspendBalancing,
-  // Restarts wait for tablets that the cluster repairs only with these settings.
+  // Restore tablet balancing before further restarts, which wait for tablets that are repaired only while it is on.
   checkpointMetadataAfterDowngrade,
   restoreBalancingAfterReleaseChange,
   drainBackendsBlockingRestarts,
@@ -154,7 +154,7 @@ const CONVERGE: readonly Rule[] = [
   refreshFiles,
   savePeerLists,
   postponeUnfixableDrift,
-  // A variable may be new in the release that has just been rolled out.
+  // Set global variables after the restarts, because a variable may exist only in the new release.
   skipDuringReleaseChange(applyBySql('variables')),
   removeBackends,
   drainBackends,

@@ -28,7 +28,7 @@ import { decideNext } from './next.ts';
 export interface Wave {
   readonly title: string;
   readonly steps: readonly Step[];
-  /** The world at the start of the wave, if all earlier waves succeed. */
+  /** The expected state of the cluster when these steps start, if all earlier steps succeed. */
   readonly meets: World;
   /** The wave follows a drain, which may take days. This run ends before it, and a later run does it. */
   readonly later?: boolean;
@@ -47,13 +47,15 @@ export interface Plan {
   readonly draining: boolean;
   /** The run waits for a node or a leader that may recover without help. Even a run without steps waits for it. */
   readonly waits: boolean;
-  /** The world after the last wave. */
+  /** The expected state of the cluster after the last step. */
   readonly end: World;
   /** Hosts that a step touches, in the order of cluster.json. */
   readonly hosts: readonly string[];
 }
 
-/** A plan with more waves per machine and service than this never ends: the planner repeats itself. */
+/**
+ * The most waves (groups of parallel steps) for each machine and service. A longer plan means that the planner loops.
+ */
 const MAX_WAVES_EACH = 8;
 
 /** Returns everything that a run would do from this world; throws if the planner repeats itself. */
@@ -76,7 +78,10 @@ export function makePlan(desired: ClusterJson, world: World, request: RunRequest
 
 type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean };
 
-/** Turns refusals into failures at the end of the run if the plan stops a BE without data: that stop must happen. */
+/**
+ * If the plan stops a BE that has lost data, turns the plan's refusals into failures that are reported at the end. A
+ * refusal would prevent the run, but that stop is urgent.
+ */
 const withUrgentStop = (plan: SimulatedRun): SimulatedRun =>
   plan.waves.some(({ title }) => title === STOP_WITHOUT_DATA_TITLE)
     ? { ...plan, problems: [], waiting: [...plan.waiting, ...plan.problems.map(asFailure)] }
@@ -84,7 +89,10 @@ const withUrgentStop = (plan: SimulatedRun): SimulatedRun =>
 
 const isPreparation = ({ steps }: Wave): boolean => steps.every(({ action }) => action === 'prepare');
 
-/** Returns the waves and the world after them. `open`: they end at a wait that only the live cluster can end. */
+/**
+ * Simulates a run, and returns its groups of parallel steps (waves) and the final state. `open` is true in the result
+ * if the simulation stopped at a wait whose outcome only the live cluster can tell.
+ */
 export function simulateRun(desired: ClusterJson, world: World, request: RunRequest): SimulatedRun {
   const waves: Wave[] = [];
   const memory = initialRunMemory(world);
@@ -120,7 +128,8 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
       at = settled;
       continue;
     }
-    // The run waits for a drain only after its optional waves, so those are not left to a later run.
+    // Steps after a drain are left to a later run. Optional steps are not, because they run before the wait for the
+    // drain.
     const later = draining && decision.optional !== true;
     const all = planBackendRollout(withoutBlockedMachines(v), decision);
     for (const { title, steps, meets } of all?.waves ?? [{ ...decision, meets: at }])
@@ -142,8 +151,8 @@ interface Rollout {
 }
 
 /**
- * Returns this wave and all that follow until every BE has its new definition; null if they must be decided one by one.
- * While all these BEs work, no wave affects the next one, so one view serves hundreds of waves.
+ * Plans the whole rolling restart of the BEs at once, starting with `first`; null if each wave must be decided alone.
+ * This is a shortcut for large clusters: while all these BEs work, no restart affects the next one.
  */
 function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null {
   const differ = v.backends.filter(needsNewContainerDefinition);
@@ -154,7 +163,8 @@ function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null
     )
   )
     return null;
-  // The drain of a BE that stays is cancelled once it has its new definition.
+  // The shortcut needs healthy BEs that are not draining: a draining BE would need its drain cancelled after its
+  // restart.
   if (!differ.every(node => isNodeUp(node, v.memory) && node.row?.system_decommissioned === false)) return null;
   if (!isDeepStrictEqual(restartNextBackends(v, differ, restartWithNewRelease(v)), first)) return null;
   const decisions = decisionsOver(v, differ);

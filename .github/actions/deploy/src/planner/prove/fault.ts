@@ -25,10 +25,13 @@ export type SimulatedFault =
   | { readonly kind: 'metadata-lost'; readonly host: string }
   /** The disk of the FE's metadata is full. The FE ends, and cannot start until somebody frees space. */
   | { readonly kind: 'disk-full'; readonly host: string }
-  /** The node answers everybody except the leader, which still hears from all others. This ends without help. */
+  /** The leader temporarily gets no heartbeats from this node, although the node answers everybody else. */
   | { readonly kind: 'unheard'; readonly host: string; readonly port: number };
 
-/** An observed world, and the real state of the machines that are down in it, which the planner cannot see. */
+/**
+ * A state in the simulation: `world` is what the planner observes, and `away` is the real state of the machines that
+ * are down, which the planner cannot see.
+ */
 export interface GroundTruth {
   readonly world: World;
   readonly away: Readonly<Record<string, ObservedMachine>>;
@@ -138,11 +141,12 @@ function withoutRoom(world: World, desired: ClusterJson, host: string): World {
 }
 
 /**
- * Heartbeat times so far apart that a node with the first one counts as missed. `worldAfterHeartbeats` replaces them.
+ * Heartbeat times for the fault `unheard`: the first is so much older than the second that its node counts as missing
+ * heartbeats. `worldAfterHeartbeats` replaces both.
  */
 const [LAST_BEAT, OTHERS_BEAT] = ['2026-01-01 00:00:00', '2026-01-01 00:01:00'];
 
-/** Whether the leader misses heartbeats of a node that is alive. This ends without help. */
+/** Whether the leader misses heartbeats of a node that is alive. In the simulation, this fault is always temporary. */
 export function anyNodeMissesHeartbeats({ world: { cluster } }: GroundTruth): boolean {
   if (!cluster.known) return false;
   const { frontends, backends } = cluster.value;

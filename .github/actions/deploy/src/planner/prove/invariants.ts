@@ -28,7 +28,7 @@ import {
 } from './operation-invariants.ts';
 import { releaseOrderViolations } from './release-invariants.ts';
 
-/** Returns one sentence for each rule that this wave would break; [] if it is safe. The rules hold in every world. */
+/** Returns one sentence for each safety invariant that running these steps in parallel would break; [] if none. */
 export function invariantViolations(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
   const taken = desired.allow_outage ? steps.filter(step => step.outage === null) : steps;
   return [
@@ -72,7 +72,7 @@ function runningOn(world: World, host: string): string[] {
     .map(one => nodeKey(host, one.service));
 }
 
-/** A node works unless it is silent, the leader shows it dead, or the leader hears only from the others. */
+/** Whether the node works: it has not failed to answer, the leader shows it alive, and it misses no heartbeats. */
 function works({ world }: GroundTruth, key: string, row: FrontendRow | BackendRow, newest: string | null): boolean {
   const answer = world.answers[key];
   const isSilent = isTimedOutAnswer(answer) || (answer?.known === true && !answer.value);
@@ -249,7 +249,8 @@ function wrongStart(desired: ClusterJson, { world, away }: GroundTruth, host: st
     const dropped = cluster?.frontends.every(row => row.host !== host || hasMetadataOfDroppedFe(fe, row));
     return dropped ? ['an FE starts with metadata of a name that the cluster has dropped'] : [];
   }
-  // The machines' records count too: a former member that lost its metadata is not a new FE.
+  // Check the FE data of all machines, even unreachable ones: a record of former membership proves that a cluster
+  // exists.
   const all = [
     ...Object.values(world.hosts).flatMap(one => (one.known ? [one.value.fe] : [])),
     ...Object.values(away).map(machine => machine.fe),

@@ -8,13 +8,13 @@ import type { GroundTruth } from './fault.ts';
 interface Listed {
   readonly place: Placement;
   readonly row: BackendRow;
-  /** The FEs that a run has recorded on the BE's machine. */
+  /** The FEs that a run has asked to blacklist the BE, as recorded on the BE's machine. */
   readonly noted: readonly string[];
   /** The FEs whose blacklist has a manual entry for the BE. */
   readonly listed: readonly string[];
 }
 
-/** @param host null for all machines */
+/** Yields each registered BE on `host` (null for all machines), with its recorded and its actual blacklist entries. */
 function* backendsOf(desired: ClusterJson, world: World, host: string | null = null): Generator<Listed> {
   const rows = world.cluster.known ? world.cluster.value.backends : [];
   for (const place of [desired.hosts, world.leaving].flatMap(hosts => placementsOf(hosts).backends)) {
@@ -143,7 +143,10 @@ export function earlyFolderRenameViolations(
 /** Settings that tell a node where its data and its peers are. It reads them only when it starts. */
 const READ_AT_START = /_port$|_dir$|_path$|^(run_mode|priority_networks|mem_limit|cluster_id)$|^[A-Z]/;
 
-/** A container may be recorded under a new digest only if its process has just received the settings that differ. */
+/**
+ * Checks a live change of settings: a container may be marked as up to date only if the same step has just announced
+ * the changed settings and sent them to the running node.
+ */
 export function liveChangeViolations(
   { hosts }: ClusterJson,
   world: World,

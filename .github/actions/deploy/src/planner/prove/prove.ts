@@ -28,7 +28,7 @@ import { invariantViolations } from './invariants.ts';
 import { nodeLeftBlacklisted } from './operation-invariants.ts';
 import { stateKey } from './state-key.ts';
 
-/** Only these intents promise to keep the cluster up. `stop`, for example, takes nodes down on purpose. */
+/** The commands whose plans are proved, because they promise to keep the cluster up. `stop`, for example, does not. */
 const PROVED_INTENTS: ReadonlySet<PlannerIntent> = new Set(['converge', 'restart', 'register', 'drop', 'reboot']);
 
 /** With more nodes, trying each fault at each point would take too long for a deploy. */
@@ -36,7 +36,7 @@ const MOST_NODES = 24;
 const MOST_STATES = 3000;
 
 export interface PlanSafetyProof {
-  /** How much was checked, for the log; null if the intent promises nothing. */
+  /** Says for the log how much was checked; null for a command that is not proved, such as `stop`. */
   readonly extent: string | null;
   readonly problem: Problem | null;
 }
@@ -108,15 +108,15 @@ interface State extends GroundTruth {
   readonly came: { readonly from: State; readonly by: string } | null;
 }
 
-/** A state with its key, which no other state has. */
+/** A simulated state, with the key by which the search recognizes states that it has already visited. */
 interface KeyedState extends State {
   readonly key: string;
 }
 
 /**
- * Runs the planner in every world that faults can lead to. Searches for a world in which it does something forbidden,
- * repeats itself, or gives up although nothing is broken. A killed runner, an interrupted command and a lost answer
- * count as one fault each, like a crash. The search is breadth-first, so that it finds the shortest story.
+ * Runs the planner in every state that faults can lead to, and looks for one in which it breaks an invariant, loops, or
+ * gives up although nothing is broken. A killed runner, an interrupted command and a lost answer count as one fault
+ * each, like a crash. The search is breadth-first, so it finds the shortest counterexample.
  */
 export function exploreStates(
   desired: ClusterJson,
@@ -172,8 +172,8 @@ export function exploreStates(
 }
 
 /**
- * The error for a step that leaves the state's key unchanged. The search would take the next state for one that it has
- * checked, and end as if it were complete.
+ * The error for a step that does not change the state's key. The search would otherwise skip the next state as already
+ * visited, and wrongly report that it has checked everything.
  */
 const STEP_WITHOUT_EFFECT = 'the proof sees no effect of a step, so it cannot judge the steps after it';
 
@@ -218,7 +218,7 @@ function violationOfDecision(
         ? `it waits for ever: ${decision.reason}`
         : null;
     case 'done':
-      // A run may leave for later what only a person can fix.
+      // After a fault that only a person can fix, the run may end with postponed changes.
       return state.wounded && decision.waiting !== undefined ? null : leftUndone(desired, state, request);
   }
 }
@@ -284,7 +284,7 @@ function mayRestart(
     outage: null,
     operations: [{ kind: 'activate', host, service: name, expects, digest }],
   };
-  // The leader may miss heartbeats of the node for a while, but clients do not.
+  // Simulate heartbeats first: a node whose heartbeats are briefly missed still serves clients, so it counts as up.
   return (
     invariantViolations(desired, { world: worldAfterHeartbeats(desired, world), away: {} }, [restart]).length === 0
   );
@@ -301,7 +301,9 @@ function successors(desired: ClusterJson, state: State, decision: PlannerDecisio
   return statesAfterWave(desired, state, decision.steps);
 }
 
-/** Machines that were down come back, and the leader hears from all nodes again. Then a new run begins. */
+/**
+ * Returns the state in which all machines are back, heartbeats arrive again, and a new run begins; [] if none was down.
+ */
 function statesAfterRecovery(desired: ClusterJson, state: State): State[] {
   const names = Object.keys(state.away);
   if (names.length === 0 && !anyNodeMissesHeartbeats(state)) return [];

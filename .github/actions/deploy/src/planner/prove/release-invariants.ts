@@ -27,7 +27,7 @@ const isOf = ({ host, container }: OtherReleaseContainer, operation: Activation)
 
 type Activation = Extract<Operation, { kind: 'activate' }>;
 
-/** Until a BE runs the new release, only one BE may try it. */
+/** Reports several BEs that change their release together while no BE runs the new one yet. One must try it first. */
 function canaryViolations(
   desired: ClusterJson,
   left: readonly OtherReleaseContainer[],
@@ -81,7 +81,7 @@ function hasLeft({ cluster, leaving }: World, address: string, { service }: Cont
   );
 }
 
-/** The declared image counts as the declared release, even if its own tag shows another number. */
+/** Whether the container has the declared image. That counts as the declared release, whatever the image's tag says. */
 function isWanted(desired: ClusterJson, address: string, { service, image }: Container): boolean {
   const { frontendsOf, backendsOf } = placementsOf(desired.hosts);
   const here = [...(frontendsOf.get(address) ?? []), ...(backendsOf.get(address) ?? [])];

@@ -5,8 +5,8 @@ import type { BackendRow, ClusterRows, FrontendRow, ObservedMachine, World } fro
 import type { GroundTruth } from './fault.ts';
 
 /**
- * Returns the same text for all states that no rule can tell apart. Machines with equal BEs in the same location are
- * interchangeable, so their parts have no address and are sorted.
+ * Serializes a simulated state, so that the proof visits states that look the same to the planner only once. Machines
+ * with only equal BEs in one location are interchangeable, so their addresses are left out.
  */
 export function stateKey(desired: ClusterJson, { world, away }: GroundTruth): string {
   const rows = world.cluster.known ? world.cluster.value : null;
@@ -65,7 +65,7 @@ function blacklistTexts({ blacklists = {} }: GroundTruth['world']): ReadonlyMap<
 const clusterText = (world: World, rows: ClusterRows): string =>
   `${rows.leader},${rows.unhealthy_tablets},${sqlEntries.map(([, entry]) => entry.proofKey(world, rows))}`;
 
-/** Most parts of a world are the same objects as in the world before it, so their texts are cached. */
+/** Caches the serialized text of each machine and row, because successive states share most of these objects. */
 const texts = new WeakMap<object, string>();
 
 function textOf<T extends object>(part: T, make: (part: T) => string): string {

@@ -14,8 +14,8 @@ function healthyWorldOf(base: ClusterJson): World {
 }
 
 /**
- * Returns the world that a deploy of `head` would find if the machines match `base`. New machines are empty. It has the
- * old name and ports, so that the planner can refuse to change them.
+ * Simulates the state that a deploy of `head` would find if `base` is deployed; new machines are empty. The simulated
+ * cluster has the name and ports of `base`, so that the planner can refuse to change them.
  */
 export function simulateDeployedBase(base: ClusterJson | null, head: ClusterJson): World {
   if (base === null) return withMaintenance(head, freshWorld(head));
@@ -27,7 +27,10 @@ export function simulateDeployedBase(base: ClusterJson | null, head: ClusterJson
   return withMaintenance(head, { ...before, leaving, hosts: Object.fromEntries(hosts) });
 }
 
-/** A real cluster keeps its old name, http_port and storage volume, and its FEs do not answer on a new query_port. */
+/**
+ * Adjusts the simulated cluster to what a deploy of `head` would observe: it still has the name, http_port and storage
+ * volume of `base`, and its FEs do not answer on a changed query_port.
+ */
 function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World {
   const marker = { cluster: base.cluster, repository: 'this repository', commit: '', run: '', time: '' };
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {

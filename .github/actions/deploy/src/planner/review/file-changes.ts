@@ -10,13 +10,13 @@ import { describeFileChanges, isKeyValueFile } from '../world/describe-changes.t
 export interface FileChange {
   /** Path below the machine's folder, such as `conf/be/be.conf`; below generated/ for a file of no machine. */
   readonly path: string;
-  /** [] for a file of no machine. */
+  /** The machines whose file changes in this way; [] if the file belongs to no machine. */
   readonly hosts: readonly string[];
   /** Unified hunks without a header, from the first of the machines. */
   readonly diff: string;
 }
 
-/** These files repeat the content of the others, or go to no machine. */
+/** Files that the review does not show, because they repeat the content of other files or go to no machine. */
 const DERIVED = new Set(['cluster.json', DIGESTS_FILE, 'README.md', ...Object.values(MONITORING_PATHS)]);
 
 /**

@@ -15,8 +15,8 @@ import { type HostTableRow, hostTableRows } from './host-rows.ts';
 const SHOWN = 3;
 
 /**
- * Returns a plan in one clause, which every page begins with: `adds 192.168.1.13 as FE follower and BE; restarts no
- * node`.
+ * Returns the one-line summary with which every report begins, such as `adds 192.168.1.13 as FE follower and BE;
+ * restarts no node`.
  * @param base the cluster as it runs; null if there is none
  */
 export function planHeadline(
@@ -124,7 +124,7 @@ const RELEASE_CHANGE_WARNING =
 const LEADER_RESTART_WARNING =
   'The leader restarts: writes and DDL pause for some seconds while another FE is elected.';
 
-/** Whether the cluster has already dropped everything that still runs there. */
+/** Whether all nodes of this removed machine have already been dropped from the cluster. */
 function hasLeft({ rows, leavingFrontends, leavingBackends }: ClusterView, address: string): boolean {
   const nodes = [...leavingFrontends, ...leavingBackends].filter(({ host }) => host.address === address);
   return rows !== null && nodes.length > 0 && nodes.every(({ row }) => row === null);

@@ -7,11 +7,11 @@ type HostChange = 'new' | 'changed' | 'unchanged' | 'gone' | 'maintenance';
 export interface HostTableRow {
   readonly address: string;
   readonly change: HostChange;
-  /** `FE follower, BE, BE`. */
+  /** The machine's roles as text, such as `FE follower, BE, BE`. */
   readonly role: string;
   /** The machine has no FE and no BE. */
   readonly isIdle: boolean;
-  /** `FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070`. */
+  /** The ports of the machine's services as text, such as `FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070`. */
   readonly ports: string;
   /** One clause for each step on this machine. */
   readonly what: readonly string[];
@@ -38,10 +38,13 @@ const whatHappens = (steps: readonly Step[], address: string): string[] =>
     .filter(step => step.host === address && !SILENT.has(step.action))
     .map(step => `${stepTitle(step).replace(` on ${address}`, '')}: ${step.reason}`);
 
-/** Steps that need no approval: uploads, and the records that machines keep for later runs. */
+/**
+ * Steps that the table of hosts leaves out: uploads, and records that machines keep for later runs. They need no
+ * approval.
+ */
 const SILENT = new Set<Step['action']>(['prepare', 'remember', 'note']);
 
-/** Returns the roles that a machine has through its tools. */
+/** Returns `monitoring` and `proxy for clients`, if the machine runs such services. */
 const toolRoles = ({ tools = [] }: CompiledHost): string[] => [
   ...(tools.some(({ name }) => !isProxy(name)) ? ['monitoring'] : []),
   ...(tools.some(({ name }) => isProxy(name)) ? ['proxy for clients'] : []),

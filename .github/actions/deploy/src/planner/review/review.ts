@@ -19,9 +19,9 @@ import { describeLeavingHosts, planHeadline, rolloutDangers } from './headline.t
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { type DeploySettingChange, deploySettingChanges } from './setting-changes.ts';
 
-/** generated/ before and after a change. */
+/** The compiled configuration (generated/) at the base and at the head of a pull request. */
 export interface BaseAndHead {
-  /** null if there is no cluster yet. */
+  /** The compiled cluster before the change; null if there is no cluster yet. */
   readonly base: ClusterJson | null;
   readonly head: ClusterJson;
   /** Content by path below generated/. */
@@ -46,9 +46,9 @@ export interface Review {
   readonly rows: ExpectedMemberChanges;
   /** The expected time of each step. */
   readonly timeline: readonly TimelineBar[];
-  /** One sentence each. */
+  /** Warnings for the person who approves the change, one sentence each. */
   readonly dangers: readonly string[];
-  /** Reasons why no deploy can do this, or all of it. */
+  /** Reasons why a deploy would refuse the change, or a part of it. */
   readonly problems: readonly Problem[];
   /** Changes that a deploy leaves for later, each with what would allow it. */
   readonly waiting: readonly Problem[];
@@ -65,8 +65,8 @@ export function reviewChange(sides: BaseAndHead, trust: readonly string[] = []):
   const { base, head, baseFiles, headFiles } = sides;
   const world = withSettings(simulateDeployedBase(base, head), sides);
   const plan = makePlan(head, world, FULL_DEPLOY);
-  // In a healthy cluster, a postponed change stays postponed, so it counts as a problem. The exceptions: a person may
-  // allow an outage, and another FE may become the leader.
+  // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
+  // a problem. E_OUTAGE and E_LEADER do not: a person may allow the outage, and another FE may become the leader.
   const never = plan.waiting.filter(({ code }) => code !== 'E_OUTAGE' && code !== 'E_LEADER');
   const problems = [...plan.problems, ...never];
   const waiting = plan.waiting.filter(one => !never.includes(one));

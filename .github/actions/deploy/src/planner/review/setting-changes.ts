@@ -3,11 +3,11 @@ import type { BastionAccess, ClusterJson, CompiledHost } from '#compiler/contrac
 import { groupBy } from '../../base/group-by.ts';
 import { ROOT_USER } from '../world/placement.ts';
 
-/** A change that is in no file of a machine, but that affects the deploy. */
+/** A changed setting of cluster.yaml that affects how the deploy runs, but no file on a machine, such as `ssh.user`. */
 export interface DeploySettingChange {
   /** Name in cluster.yaml: `allow_outage`, `ssh.host_key`. */
   readonly name: string;
-  /** [] for a setting of the whole cluster. */
+  /** The machines on which the setting changes; [] for a setting of the whole cluster. */
   readonly hosts: readonly string[];
   readonly before: string;
   readonly after: string;
@@ -78,7 +78,7 @@ type BareChange = Omit<DeploySettingChange, 'danger'>;
 
 const of = ({ hosts }: BareChange): string => hosts.join(', ');
 
-/** These changes can allow an outage, or send a deploy with its key and password to another machine. */
+/** Returns the warning for each risky setting: one that allows an outage or loss, or sends credentials elsewhere. */
 const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> = {
   allow_outage: ({ after }) =>
     after === 'true'
@@ -105,7 +105,10 @@ interface Line {
   readonly key: string;
 }
 
-/** Skips comments. The deploy itself refuses lines that are invalid. */
+/**
+ * Parses known_hosts and skips comments. It does not validate the lines, because the deploy itself refuses invalid
+ * ones.
+ */
 const linesOf = (text: string): Line[] =>
   text.split(/\r\n|\n|\r/).flatMap(line => {
     const words = line.trim().split(/\s+/);

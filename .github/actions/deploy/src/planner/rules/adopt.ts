@@ -59,7 +59,9 @@ function differences(v: ClusterView, { node, hand }: AdoptionCandidate): string[
   ];
 }
 
-/** The new container must find exactly the data of the running one; the order of the folders does not matter. */
+/**
+ * Describes how the data folders of the running container differ from the declared ones; [] if only their order does.
+ */
 function otherData(wanted: readonly string[], found: readonly (string | null)[]): string[] {
   const missing = wanted.filter(folder => !found.includes(folder));
   const lost = found.filter(folder => folder === null || !wanted.includes(folder));
@@ -68,7 +70,7 @@ function otherData(wanted: readonly string[], found: readonly (string | null)[])
   return [`its data lies in ${there} instead of ${wanted.join(', ')}`];
 }
 
-/** The row shows which ports the running BE really uses. */
+/** Describes each port of the BE that differs between SHOW BACKENDS and cluster.yaml. */
 function portsOf({ service, row }: ClusterNode): string[] {
   if (row === null || service.kind === 'fe' || !('be_port' in row)) return [];
   return declaredAndReportedPorts(service, row)
@@ -90,7 +92,9 @@ function unreachableProblems(v: ClusterView): Problem[] {
   );
 }
 
-/** Compose would start a second container beside one whose name is not the service's name. */
+/**
+ * Reports StarRocks that runs outside a container named after its service. Compose would start a second one beside it.
+ */
 function misnamedContainerProblems(v: ClusterView): Problem[] {
   const machines = new Map(
     [...v.frontends, ...v.backends].filter(isSelectedAndReachable).map(node => [node.host.address, node.machine]),
@@ -133,7 +137,9 @@ export function refuseMismatchedContainers(v: ClusterView): PlannerDecision | nu
   return refuseIfAny(problems);
 }
 
-/** Adopts without a restart. The next change of a service replaces its container on the same data. */
+/**
+ * Takes over containers that a person started, without a restart. The next change replaces them, keeping their data.
+ */
 export const adoptContainers = (v: ClusterView): PlannerDecision | null =>
   waveOrNull(
     'adopt the running containers',

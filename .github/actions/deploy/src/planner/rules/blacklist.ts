@@ -65,7 +65,7 @@ export function blacklistOperations(v: ClusterView, node: BeNode): readonly Oper
   ];
 }
 
-/** Returns the step with the operations that blacklist the BE in front. */
+/** Returns the step `stop`, preceded by the operations that blacklist the BE. */
 export const withBlacklistingFirst = (v: ClusterView, node: BeNode, stop: Step): Step => ({
   ...stop,
   operations: [...blacklistOperations(v, node), ...stop.operations],
@@ -96,7 +96,9 @@ function readmitStep(node: BeNode, frontends: readonly string[], unread: readonl
 
 const readmitWave = (steps: readonly Step[]): PlannerDecision | null => waveOrNull('take BEs off the blacklist', steps);
 
-/** Returns the wave that readmits the BEs that these steps blacklist; null if they blacklist none. */
+/**
+ * Returns the steps that take BEs off the blacklists again after `steps` have put them there; null if there are none.
+ */
 export function unblacklistWaveFor(steps: readonly Step[], nodes: readonly BeNode[]): PlannerDecision | null {
   const noted = new Map(
     steps

@@ -96,11 +96,11 @@ export function registerFrontends(v: ClusterView): PlannerDecision | null {
 const addFrontend = (node: FeNode): Operation =>
   nodeStatement(node, node.service.role === 'observer' ? 'addObserver' : 'addFollower');
 
-/** Whether tables may exist. In a cluster that holds data, nothing starts earlier than necessary. */
+/** Whether the cluster may hold data. If so, new FEs join one at a time, and before new BEs start. */
 const holdsData = ({ rows }: ClusterView): boolean =>
   rows === null || rows.tablets !== 0 || rows.backends.some(row => row.tablet_num > 0);
 
-/** While there is no data, BEs start beside an FE that joins, because they need only a leader. */
+/** Joins new FEs. If the cluster has no data yet, adds new BEs at the same time, because BEs need only a leader. */
 export function addNodes(v: ClusterView): PlannerDecision | null {
   const join = joinFrontends(v);
   if (join?.kind !== 'wave' || holdsData(v)) return join;
@@ -108,7 +108,9 @@ export function addNodes(v: ClusterView): PlannerDecision | null {
   return add?.kind === 'wave' ? waveOrNull(`${join.title} and ${add.title}`, [...join.steps, ...add.steps]) : join;
 }
 
-/** Registered followers that start for the first time. Each counts for the majority as soon as it has joined. */
+/**
+ * Returns the registered followers that run but have had no heartbeat yet. Each counts for the majority once it joins.
+ */
 const joining = (v: ClusterView): readonly FeNode[] =>
   allFrontends(v).filter(
     node =>

@@ -28,8 +28,8 @@ const founderOf = (v: ClusterView): FeNode | undefined =>
   v.frontends.find(node => node.host.address === v.desired.master_host);
 
 /**
- * Moves aside the partial metadata of an interrupted founding. No other FE has metadata yet, so it is safe to found the
- * cluster again.
+ * Moves aside the first FE's partial metadata if the creation of the cluster was interrupted. No other FE has metadata
+ * yet, so it is safe to create the cluster again.
  */
 export function moveAsidePartialFounderMetadata(v: ClusterView): PlannerDecision | null {
   const founder = founderOf(v);
@@ -73,7 +73,10 @@ export function bootstrapNewCluster(v: ClusterView): PlannerDecision | null {
   ]);
 }
 
-/** An unreachable machine may still have the data. Then no hint may tell people to move or restore data. */
+/**
+ * Whether any declared machine is unreachable. It may still have the data, so no hint may then advise a restore or
+ * move.
+ */
 const hasUnreachedMachine = (v: ClusterView): boolean =>
   v.desired.hosts.some(({ address }) => !v.machines.has(address));
 
@@ -136,7 +139,7 @@ export function coldStart(v: ClusterView): PlannerDecision | null {
   );
 }
 
-/** Uses the role in the FE's metadata, because cluster.yaml may already declare another one. */
+/** Whether the FE is a follower according to its metadata. cluster.yaml may already declare another role. */
 const votes = ({ machine, service }: FeNode): boolean =>
   (machine?.fe.role ?? service.role.toUpperCase()) === 'FOLLOWER';
 
@@ -160,7 +163,7 @@ export function awaitLeader(v: ClusterView): PlannerDecision | null {
   return refuseIfAny([planProblem('E_NO_LEADER', null, message, hint)]);
 }
 
-/** Waits for a leader only if tablet balancing was switched off; otherwise `rebalance` has nothing to do. */
+/** Waits for a leader only if tablet balancing is switched off. Otherwise the `rebalance` command has nothing to do. */
 export function awaitLeaderIfBalancingOff(v: ClusterView): PlannerDecision | null {
   return isBalancingSuspended(v) ? awaitLeader(v) : null;
 }

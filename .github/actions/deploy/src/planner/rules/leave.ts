@@ -63,7 +63,7 @@ export function removeDeadFrontends(v: ClusterView): PlannerDecision | null {
   return first === undefined ? null : onlyIfWave(dropFrontend(v, first));
 }
 
-/** Returns the decision only if it is a wave. A refusal or a wait comes from the later rule for all leaving nodes. */
+/** Returns the decision if it runs steps, and otherwise null. A later rule then decides whether to wait or refuse. */
 const onlyIfWave = (decision: PlannerDecision | null): PlannerDecision | null =>
   decision?.kind === 'wave' ? decision : null;
 
@@ -116,8 +116,8 @@ function dropSecondOfTwo(
 }
 
 /**
- * Postpones the removal if only one follower is to stay, and another one leads and cannot hand over. StarRocks does not
- * drop its leader, so two would be left. That is the worst number, because the majority needs both.
+ * Postpones the removal of followers if only one is to stay, and the leader is another FE that cannot hand over.
+ * StarRocks cannot drop its leader, so two followers would remain, and the failure of either would stop the cluster.
  */
 function postponeIfWrongLeader(v: ClusterView): PlannerDecision | null {
   const [stays, ...more] = v.frontends.filter(({ service }) => service.role === 'follower');
@@ -176,7 +176,10 @@ function clearFrontend(node: FeNode, reason: string): Operation[] {
 const dropStatement = (node: FeNode): Operation =>
   nodeStatement(node, node.row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower');
 
-/** Removes leaving BEs that are dead. They go first: they block every restart until other BEs have their replicas. */
+/**
+ * Drains and drops dead BEs that cluster.yaml no longer names. This comes early, because they block every restart until
+ * other BEs have their replicas.
+ */
 export function removeDeadBackends(v: ClusterView): PlannerDecision | null {
   const dead = v.leavingBackends.filter(isStopped);
   return removeDrained(v, dead) ?? onlyIfWave(drain(v, dead));
@@ -216,8 +219,8 @@ const noteDrain = (node: BeNode, tablets: number | null): Operation[] =>
   node.machine === null ? [] : [{ kind: 'writeDrain', host: node.host.address, service: node.service.name, tablets }];
 
 /**
- * Cancels the drain of BEs that cluster.yaml names (again). The drain goes on if the machine is unreachable, because
- * the tablets are safer elsewhere. It also goes on if an empty BE must restart, which is harmless while it is empty.
+ * Cancels the drain of BEs that are in cluster.yaml. Skips a BE whose machine is unreachable, because its tablets are
+ * safer elsewhere. Also skips an empty BE that must restart, because the restart is harmless while it is empty.
  */
 export function cancelDrains(v: ClusterView): PlannerDecision | null {
   const back = v.backends.filter(
@@ -318,8 +321,8 @@ export function awaitEmptyBackends(v: ClusterView, draining: readonly BeNode[]):
 }
 
 /**
- * An FE exits if it starts with another role than its metadata has (seen on a real FE), so it must leave the cluster
- * and join again. New followers go first, one at a time, and the leader goes last.
+ * Takes an FE out of the cluster so that it can join again in its new role: an FE exits if it starts with another role
+ * than its metadata has (seen on a real FE). One FE changes at a time, future followers first and the leader last.
  */
 export function changeRoles(v: ClusterView): PlannerDecision | null {
   const leader = v.rows?.leader;

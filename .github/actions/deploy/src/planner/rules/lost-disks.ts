@@ -40,8 +40,8 @@ const gateToStop = (v: ClusterView, node: BeNode): SafetyGate => ({
 });
 
 /**
- * Returns why the BE must not stop; null if it may. A running container keeps a disk that its machine has unmounted or
- * hidden, so such a BE may still work, but would not start again.
+ * Returns why a BE with missing data must not stop; null if it may. If the machine has only unmounted the disk, the
+ * running container still has it and may work, but could not start again.
  */
 const whyCannotStop = (v: ClusterView, node: BeNode): string | null =>
   describeUnmountedDisks(node) ?? whyGateFails(gateToStop(v, node), v);
@@ -96,7 +96,8 @@ export function giveUpLostDisks(v: ClusterView): PlannerDecision | null {
 }
 
 /**
- * Refuses to go on without a disk that other BEs cannot replace, but only after all other nodes have had their start.
+ * Reports BEs that have lost a disk whose tablets other BEs cannot replace. Returns [] until all other nodes have
+ * started, because they may have the tablets.
  */
 function neededDiskProblems(v: ClusterView): Problem[] {
   const lost = candidates(v);
@@ -157,8 +158,8 @@ function lostStorageAdvice({ desired, backends }: ClusterView): string {
 }
 
 /**
- * Refuses to go on without a BE's whole storage, unless other BEs have all its tablets: `replaceLostBackends` then
- * registers it anew. While another node has yet to start, that is unknown.
+ * Reports BEs that have lost all their storage, unless other BEs have all their tablets: `replaceLostBackends` then
+ * registers them anew. Returns [] while another node has yet to start, because it may have the tablets.
  */
 function neededStorageProblems(v: ClusterView): Problem[] {
   // `neededDiskProblems` reports the machines that have `disks_lost` set.
@@ -172,9 +173,7 @@ function neededStorageProblems(v: ClusterView): Problem[] {
   );
 }
 
-/**
- * Refuses to go on while a BE runs without its data and cannot be stopped, after all other nodes have had their start.
- */
+/** Reports BEs that run with lost data and cannot be stopped safely. Returns [] while another node has yet to start. */
 function stillRunning(v: ClusterView): Problem[] {
   const running = backendsRunningWithoutData(v);
   if (running.length === 0) return [];
@@ -194,7 +193,7 @@ function stillRunning(v: ClusterView): Problem[] {
 export const lostDataProblems = (v: ClusterView): Problem[] =>
   stopBackendWithoutData(v) === null ? [...stillRunning(v), ...neededStorageProblems(v), ...neededDiskProblems(v)] : [];
 
-/** Refuses a restart or a reboot: the node would not start again. */
+/** Returns the problem that refuses a restart or reboot: a data folder is empty, so the node would not start again. */
 export const dataMissingProblem = (node: ClusterNode): Problem =>
   nodeProblem(
     node,

@@ -85,7 +85,7 @@ function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataC
   if (row.reported === undefined || row.reported < (row.last_start_time ?? '')) return false;
   const before = Math.max(...copies.map(({ tablets = 0 }) => tablets));
   const unhealthy = v.rows?.unhealthy_tablets ?? null;
-  // There may be fewer tablets because somebody dropped a table. Nothing is lost unless more are unhealthy.
+  // A lower tablet count is fine if no more tablets are unhealthy than before: somebody may have dropped a table.
   return row.tablet_num >= before || (unhealthy !== null && unhealthy <= unhealthyTabletBaseline(v));
 }
 
@@ -206,7 +206,7 @@ const onRootDisk = (
 ): boolean =>
   root_disk !== true &&
   !to.startsWith(`${deploy_dir}/`) &&
-  // The conditions about unmounted disks already report these folders.
+  // Skip folders on an unmounted disk, because the checks in conditions/disks.ts already report them.
   !unmounted.includes(to) &&
   disks.some(({ path, mount }) => path === to && mount === '/');
 

@@ -21,7 +21,7 @@ import { nodeProblem, nodeStep, waveOrNull } from './rule.ts';
  */
 export function updateBackendAddresses(v: ClusterView): PlannerDecision | null {
   const moved = movedBackends(v);
-  // The statement takes an address but no port, so the BEs of one machine move one at a time.
+  // ALTER SYSTEM MODIFY BACKEND HOST takes no port, so the BEs of one machine get their new address one at a time.
   const first = moved.filter(({ node }, at) => moved.findIndex(one => one.node.host === node.host) === at);
   return waveOrNull(
     'tell StarRocks the new addresses of BEs',
@@ -44,7 +44,10 @@ export const addressChangeProblems = (v: ClusterView): Problem[] => [
   ...withoutLeader(v),
 ];
 
-/** Refuses while a node is alive at its old address: a deploy would stop it as if nobody needed it. */
+/**
+ * Reports nodes with a new address that are still alive at the old one. A deploy would stop them as if they were
+ * unused.
+ */
 const aliveAtOldAddress = (v: ClusterView): Problem[] =>
   movedNodes(v)
     .filter(({ node, row }) => node.selected && hasRecentHeartbeat(v, row))

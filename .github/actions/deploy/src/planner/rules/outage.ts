@@ -44,7 +44,10 @@ function outageOfBackend(v: ClusterView, node: BeNode): string | null {
   return maxBackendsDown(replicas) === 0 && !holdsNoTablets(node) ? describeUnavailableData([node], replicas) : null;
 }
 
-/** A BE stays down until the rest of its data is copied, which takes much longer than a restart. */
+/**
+ * Names the single-replica tables that are unavailable while this BE's data moves; null if there are none. The BE stays
+ * down until the last files are copied, which takes much longer than a restart.
+ */
 function outageOfMove(
   { world: { single_replica_tables: tables = [] } }: ClusterView,
   { service, machine }: ClusterNode,

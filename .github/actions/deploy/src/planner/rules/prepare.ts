@@ -38,7 +38,7 @@ export function uploadFilesAndPullImages(v: ClusterView): PlannerDecision | null
   return waveOrNull('upload the files and pull the images', steps);
 }
 
-/** This run may start the node, or restart it. */
+/** Whether this run may start or restart the node with its declared container definition. */
 const startsAnew = (v: ClusterView, node: ClusterNode): boolean =>
   !keepsOldContainerDefinition(v, node) && !(isUpToDate(node) && isContainerRunning(node));
 
@@ -48,7 +48,7 @@ function lacksSomething(v: ClusterView, node: ClusterNode): boolean {
   return (startsAnew(v, node) && !machine.images[service.image]) || needsUpload(v, node, machine);
 }
 
-/** Whether this node starts with files that the machine lacks, or files differ there that need no restart. */
+/** Whether the host's files must be uploaded: to start this node, or to replace files that need no restart. */
 function needsUpload(v: ClusterView, node: ClusterNode, machine: ObservedMachine): boolean {
   const { host } = node;
   if (machine.staged.includes(host.digest)) return false;

@@ -217,9 +217,10 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
       : [];
   const stopBackends = running.map(stopOperation);
   const operations: Step['operations'] = [
-    // systemd would refuse the reboot, and the nodes would have stopped for nothing.
+    // Wait for programs that block a reboot first. Otherwise systemd would refuse it after the nodes have stopped.
     { kind: 'awaitInhibitors', host: address },
-    // The FE goes first, because its last queries need the BEs. But a BE waits for a heartbeat, which needs a leader.
+    // Normally the FE stops first, because its last queries need the BEs. In an outage the BEs stop first, because a
+    // stopping BE waits for a heartbeat, which needs a leader.
     ...(outages.length > 0
       ? [...stopBackends, ...stopFrontend]
       : [...running.flatMap(node => blacklistOperations(v, node)), ...stopFrontend, ...stopBackends]),
@@ -236,7 +237,8 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
 }
 
 /**
- * Orders the reboots: first machines with a node that is down, then those where the command has run, the leader last.
+ * Returns a machine's place in the reboot order, lowest first: machines with a node that is down, then those where the
+ * user's `before` command has already run, then the rest. The leader's machine is last.
  */
 function rank(v: ClusterView, { host: { address } }: ReachedMachine): number {
   if (v.rows?.leader === address) return 3;
@@ -251,7 +253,7 @@ function rank(v: ClusterView, { host: { address } }: ReachedMachine): number {
 const storing = (backends: readonly BeNode[]): BeNode[] => backends.filter(node => !holdsNoTablets(node));
 
 /**
- * Names the outages that rebooting these nodes' machine causes in any order. Nodes that are down already do not count.
+ * Describes the unavoidable outages if the machine with these nodes reboots. Nodes that are already down do not count.
  */
 function outagesOf(v: ClusterView, frontend: FeNode | undefined, backends: readonly BeNode[]): string[] {
   const votes =
@@ -264,7 +266,7 @@ function outagesOf(v: ClusterView, frontend: FeNode | undefined, backends: reado
   ].filter(outage => outage !== null);
 }
 
-/** The gates of a restart, for all nodes of the machine at the same time. */
+/** Returns the safety checks that must pass before all nodes of this machine stop together. */
 function gatesOf(
   v: ClusterView,
   address: string,

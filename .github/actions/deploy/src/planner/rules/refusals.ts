@@ -41,13 +41,13 @@ import { addressChangeProblems } from './new-address.ts';
 import { planProblem } from './rule.ts';
 import { versionChange, versionProblems } from './upgrade.ts';
 
-/** @param chosen `selectedMachines` of the view */
+/** A check that returns reasons to refuse a deploy. `chosen` are the reachable machines that the run may change. */
 type Refusal = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Problem[];
 
 /** Finds the reasons against a deploy in the observation of one machine. */
 type MachineRefusal = (one: ReachedMachine, v: ClusterView) => readonly Problem[];
 
-/** Returns everything that the planner cannot do safely, or must never do, before any machine is changed. */
+/** Returns the problems for which the whole deploy is refused before it changes any machine. */
 export const deployRefusals = memoize((v: ClusterView): readonly Problem[] => {
   const all = allDeployProblems(v);
   if (all.length === 0 || !maySkipMachines(v)) return all;
@@ -65,7 +65,7 @@ export const singleMachineProblems = memoize((v: ClusterView): readonly Postpone
 function allDeployProblems(v: ClusterView): Problem[] {
   const all = selectedMachines(v);
   const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
-  // Any other problem of such a machine would be about the other cluster.
+  // If machines belong to another cluster, report only that: their other problems would be about that cluster.
   if (others.length > 0) return others;
   const chosen = withRoot(all);
   return movedPortsOnce([...notRoot(v, all), ...DEPLOY_CHECKS.flatMap(refuse => refuse(v, chosen))]);
@@ -124,8 +124,9 @@ function unmetConditions(
 }
 
 /**
- * A condition for FEs matters only when an FE starts. To start nodes that are down without new files, only `deploy_dir`
- * must be writable: a broken data disk must not keep the other nodes of the machine down.
+ * Returns the tasks that a deploy has on this machine, which decide the conditions to check. For a condition on FEs,
+ * only an FE's start counts as a start. Starting nodes without new files counts as a change only if `deploy_dir` is
+ * unwritable, so that a broken data disk does not keep the machine's other nodes down.
  */
 function tasksOf(host: CompiledHost, machine: ObservedMachine, on: Condition['on']): readonly MachineTask[] {
   const starts = nodeServicesOf(host).some(({ kind, name, digest }) => {
@@ -152,11 +153,11 @@ interface MachineProblems {
   readonly ofAll: readonly Problem[];
   /** Faults that block the deploy on this machine only. */
   readonly broken: readonly Problem[];
-  /** A change of this machine alone that only a person can make. */
+  /** Changes that only a person can make, such as some data moves. They block the deploy on this machine only. */
   readonly byHand: readonly Problem[];
 }
 
-/** Cached for each observation of a machine: a plan asks in every wave, and most machines have not changed. */
+/** Caches the problems of each observed machine, because the planner asks often and most machines do not change. */
 const problemCache = new WeakMap<ObservedMachine, CachedProblems>();
 
 const ofMachines: Refusal = (v, chosen) =>
@@ -169,8 +170,8 @@ const problemsOfEach = (v: ClusterView): MachineProblems[] =>
   withRoot(selectedMachines(v)).map(one => ofMachine(one, v));
 
 /**
- * Whether a deploy may skip machines with problems. It needs every machine while the cluster is founded, has no leader,
- * or changes its release. Also while a node leaves: its successor must join first, and may be on such a machine.
+ * Whether a deploy may skip machines with problems. It may not while the cluster is being created, has no leader, or
+ * changes its release. Nor while a node is being removed, because its replacement may be on a skipped machine.
  */
 const maySkipMachines = (v: ClusterView): boolean =>
   v.request.intent === 'converge' &&
@@ -191,7 +192,7 @@ function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
   const { leaving } = v.world;
   const before = problemCache.get(machine);
   if (before?.host === host && before.leaving === leaving && before.request === request) return before.problems;
-  // Failed steps on a machine without nodes do not harm the cluster, so only problems that forbid them count.
+  // A failed step on a machine without FE or BE does not harm the cluster, so its conditions are not checked.
   const isNeeded = !hasNoNodes(host) || leaving.some(({ address }) => address === host.address);
   const undeclared = undeclaredContainers(one, v);
   const lacking = isNeeded ? unmetConditions(v, one, PER_MACHINE_CONDITIONS) : [];
@@ -204,7 +205,7 @@ function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
   return problems;
 }
 
-/** Another StarRocks may mean that cluster.yaml names the wrong machines. */
+/** Whether the problem is a StarRocks that this tool did not start: cluster.yaml may then name the wrong machines. */
 const blocksWholeDeploy = ({ code }: Problem): boolean => code === 'E_FOREIGN_STARROCKS';
 
 /** Conditions that a normal observation of one machine can decide. */
@@ -212,7 +213,7 @@ const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
   one => one.asks === null && one.before !== null && one !== NOT_IN_OTHER_CLUSTER && one !== CLOCK_MATCHES_FRONTENDS,
 );
 
-/** One problem for all machines with the same mistake. */
+/** Reports the machines whose SSH user lacks root rights, with one problem for each user name. */
 function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Problem[] {
   const found = all.filter(({ host, machine }) => lacksRoot(host, machine));
   const first = new Map(found.map(one => [one.host.ssh.user, one]));
@@ -239,13 +240,13 @@ const unknownMembers: Refusal = v =>
 
 /** Refuses a change of the FE ports: all FEs share them, and the leader asks every FE at the leader's http_port. */
 const movedFrontendPorts: Refusal = v => {
-  // If a single FE is silent, it has just exited and Docker has not noticed yet.
+  // Suspect a changed port only if no running FE answers. A single silent FE may have exited before Docker noticed.
   const silent = v.frontends.filter(isContainerRunning).every(node => node.answers === false);
   return v.frontends.flatMap(node => {
     const { http_port, query_port } = node.service.ports;
     const hint =
       'All FEs must use the same ports, so the ports cannot change one FE at a time. Put the old ports back.';
-    // It may be silent on the wanted port because the cluster has just lost its majority.
+    // An FE that listens on the declared port has not changed it. It may be silent because the majority was just lost.
     const listens = node.machine?.listeners.some(one => one.port === query_port && one.service === node.service.name);
     // The FE is healthy on its old ports, and silent on the declared one.
     if (silent && listens !== true && node.selected && isContainerHealthy(node) && !isUpToDate(node)) {

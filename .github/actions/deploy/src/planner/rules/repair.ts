@@ -165,7 +165,9 @@ const dropBackend = ({ host, heartbeat_port: port, computes }: BackendRow): Step
     ? dropStep(host, 'starrocks-cn', { kind: 'dropComputeNode', host, port })
     : dropStep(host, 'starrocks-be', { kind: 'dropBackend', host, port });
 
-/** People who choose a host that is still in cluster.yaml need a deploy, not `drop`. */
+/**
+ * Refuses `drop` for selected hosts that are still in cluster.yaml. Their nodes must be removed with a deploy instead.
+ */
 const stillDeclared = (v: ClusterView): Problem[] =>
   v.desired.hosts
     .filter(({ address }) => v.request.hosts?.has(address) === true)
@@ -228,7 +230,7 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
 function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
   if (row.computes === true) return [];
   const at = memberEndpoint(row);
-  // StarRocks itself refuses only if a tablet has a single replica. Other tablets would keep too few replicas.
+  // Refuse while the BE has any tablet. StarRocks itself protects only tablets with a single replica.
   if (row.tablet_num > 0) {
     return [
       planProblem(

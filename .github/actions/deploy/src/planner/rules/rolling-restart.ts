@@ -40,8 +40,8 @@ import {
 import { needsMemoryOfDrainingBackend } from './without-restart.ts';
 
 /**
- * Restarts FEs before one leaves if they still need its vote: while another voter is down, or if so few followers
- * remain that none could stop.
+ * Does pending FE restarts before an FE is removed, if the quorum needs that FE during the restarts. It does while
+ * another FE is down, or if so few followers will remain that none could stop.
  */
 export function restartFrontendsBeforeShrinking(v: ClusterView): PlannerDecision | null {
   const away = allFrontends(v).some(
@@ -55,20 +55,20 @@ export function restartFrontendsBeforeShrinking(v: ClusterView): PlannerDecision
   return decision?.kind === 'blocked' ? null : decision;
 }
 
-/** A leaving BE that is down can block all restarts, so it may have to drain before them, not after them. */
+/** Drains removed BEs before the rolling restart if one of them is down, because that can block every other restart. */
 export function drainBackendsBlockingRestarts(v: ClusterView): PlannerDecision | null {
   if (isReleaseChangePostponed(v)) return null;
   if (v.leavingBackends.every(node => isNodeUp(node, v.memory))) return null;
   const roll = restartNextBackends(v, dueBackends(v), restartWithNewRelease(v));
-  // Draining does not help against an outage, which has other reasons.
+  // Drain only if a safety check (E_GATE) blocks the restarts. Draining cannot prevent a forbidden outage.
   if (roll?.kind !== 'blocked' || roll.problems.every(({ code }) => code !== 'E_GATE')) return null;
   const decision = removeBackends(v) ?? drainBackends(v) ?? awaitDrains(v);
   return decision?.kind === 'blocked' ? null : decision;
 }
 
 /**
- * Returns the BEs that are due for a restart. A BE whose data must be copied first is left out, unless its restart
- * would cause a forbidden outage: copying is useless then.
+ * Returns the BEs that must restart now. A BE whose data must be copied first is left out until then. It stays in if
+ * its restart would cause a forbidden outage, so that the restart is reported as postponed and nothing is copied.
  */
 const dueBackends = (v: ClusterView): BeNode[] =>
   v.backends.filter(
@@ -95,7 +95,7 @@ export function rollingRestart(v: ClusterView): PlannerDecision | null {
   return next?.kind === 'blocked' ? { kind: 'blocked', problems: next.problems } : next;
 }
 
-/** Restarts every chosen node once. Only the run's memory shows which are done: their definitions stay the same. */
+/** Restarts each selected node once. The containers do not change, so only `v.memory` shows which nodes are done. */
 export function restartSelectedNodes(v: ClusterView): PlannerDecision | null {
   const due = (node: ClusterNode) =>
     isSelectedAndReachable(node) &&
@@ -108,7 +108,10 @@ export function restartSelectedNodes(v: ClusterView): PlannerDecision | null {
   );
 }
 
-/** Down nodes first, then unhealthy or blacklisted ones; otherwise the health gate makes a node wait for itself. */
+/**
+ * Ranks a node for the restart order, highest first: 2 if down, 1 if unhealthy or blacklisted, 0 if healthy. Unhealthy
+ * nodes go first because they block the restart of the others.
+ */
 const sicknessRank = (v: ClusterView, node: ClusterNode): number =>
   isNodeDown(node) ? 2 : isNodeUp(node, v.memory) && blacklistedBackends(v).every(one => one !== node) ? 0 : 1;
 
@@ -191,7 +194,10 @@ function rollStoring(v: ClusterView, differ: readonly BeNode[], roll: RestartStr
 
 const withFirst = (first: BeNode, all: readonly BeNode[]): BeNode[] => [first, ...all.filter(node => node !== first)];
 
-/** If the first of these nodes may not restart, none may: the others are healthier, so stopping them costs more. */
+/**
+ * Waits, or postpones the restart of all these nodes, because the first may not restart. The others are healthier, so
+ * stopping one of them would cost even more.
+ */
 const waitOrPostponeBackends = <N extends ClusterNode>(
   v: ClusterView,
   nodes: readonly N[],
@@ -199,8 +205,8 @@ const waitOrPostponeBackends = <N extends ClusterNode>(
 ): PlannerDecision | null => waitOrPostponeAll(v, nodes, why, { limit: v.desired.timeouts.be_ready });
 
 /**
- * BEs that keep draining because this run cannot reach them to cancel it. Once they are empty, they no longer block a
- * restart. If the other BEs cannot take their tablets, they never become empty, and waiting is useless.
+ * Returns the draining BEs that this run cannot reach, and that are worth waiting for: once empty, they no longer block
+ * restarts. Returns [] if the other BEs cannot take their tablets, because the drain would never end.
  */
 function unreachableDrainingBackends(v: ClusterView): BeNode[] {
   const draining = v.backends.filter(
@@ -209,7 +215,10 @@ function unreachableDrainingBackends(v: ClusterView): BeNode[] {
   return whyGateFails({ kind: 'backends-without', nodes: draining.map(node => node.key) }, v) === null ? draining : [];
 }
 
-/** Restarts unhealthy FEs, observers, followers, then the leader, which each wave looks up again: it may move. */
+/**
+ * Restarts the next FE, in this order: unhealthy FEs, observers, followers, the leader. The leader is looked up again
+ * for each restart, because it may change.
+ */
 function rollFrontends(v: ClusterView, differ: readonly FeNode[], roll: RestartStrategy): PlannerDecision | null {
   const free = differ.filter(node => !nodesNeedingOutagePermission(v).has(node));
   const leader = v.rows?.leader;
@@ -244,7 +253,8 @@ function rollFrontend(v: ClusterView, node: FeNode, roll: RestartStrategy): Plan
 }
 
 /**
- * For restarts that cause an outage in any order. The first node is down already, or cluster.yaml allows the outage.
+ * Restarts the first node although no other node can take over for it. Callers must ensure that the node is already
+ * down, or that cluster.yaml allows the outage.
  */
 function restartWithOutage<N extends FeNode | BeNode>(
   v: ClusterView,

@@ -23,7 +23,7 @@ import { undeclaredStorageFolders } from '../world/placement.ts';
 import type { PlannerDecision, PostponedChange, Step } from '../world/step.ts';
 import type { Container, MemoryChange } from '../world/world.ts';
 
-/** Returns the next decision, or null to leave it to the next rule. */
+/** A planner rule: returns what to do next in the cluster, or null to let the next rule decide. */
 export type Rule = (v: ClusterView) => PlannerDecision | null;
 
 export const waveOrNull = (title: string, steps: readonly Step[]): PlannerDecision | null =>
@@ -85,7 +85,7 @@ export function moveAndActivateOperations(node: ClusterNode): readonly Operation
 export const addBackendOperation = (node: BeNode): Operation =>
   nodeStatement(node, isComputeNode(node) ? 'addComputeNode' : 'addBackend');
 
-/** How a rolling restart brings a node back. */
+/** Returns the action, reason and operations with which a rolling restart restarts one node. */
 export type RestartStrategy = (node: ClusterNode) => Pick<Step, 'action' | 'reason' | 'operations'>;
 
 export const restartWithNewContainerDefinition =
@@ -126,7 +126,7 @@ function changeOfFiles({ world }: ClusterView, { host, service, machine }: Clust
   return own.length === 0 ? undefined : `${own.join(', ')} ${own.length === 1 ? 'differs' : 'differ'}`;
 }
 
-/** Returns `memory limit 2G → 5G`. */
+/** Describes a change of a container's memory limit, such as `memory limit 2G → 5G`. */
 export const describeMemoryChange = ({ before, after }: MemoryChange): string =>
   `memory limit ${[before, after].map(bytes => (bytes === 0 ? 'none' : renderSize(bytes))).join(' → ')}`;
 
@@ -181,8 +181,8 @@ export const frontendStopRank = ({ rows }: ClusterView, { row, host }: FeNode): 
   row?.role === 'OBSERVER' ? 0 : host.address === rows?.leader ? 2 : 1;
 
 /**
- * Decides what to do about a closed gate. Waits up to `limit` seconds if a recovering node or tablet may open it.
- * Otherwise postpones the step, because the wait would never end.
+ * Decides what to do when a safety check blocks a step. Waits up to `limit` seconds if a node or tablet is recovering,
+ * so that the check may pass later. Otherwise postpones the step, because the wait would never end.
  */
 export function waitOrPostpone(
   v: ClusterView,
@@ -222,14 +222,16 @@ const isKeptOut = (v: ClusterView): boolean =>
     node => isNodeUp(node, v.memory) && blacklistingsOf(v.world, node).some(({ by }) => by !== 'starrocks'),
   );
 
-/** Whether an FE has yet to show its blacklist, or to remove an entry of its own for a BE that works. */
+/**
+ * Whether a wait may clear the blacklists: an FE's list is still unread, or has an automatic entry for a healthy BE.
+ */
 const blacklistsSettle = (v: ClusterView): boolean =>
   frontendsWithUnknownBlacklist(v.world).length > 0 ||
   blacklistedBackends(v).some(
     node => isNodeUp(node, v.memory) && blacklistingsOf(v.world, node).some(({ by }) => by === 'starrocks'),
   );
 
-/** Like `waitOrPostpone`, for several nodes. The first node must be the one whose gate opens most easily. */
+/** Like `waitOrPostpone`, for several nodes. The first node must be the one most likely to pass its safety check. */
 export function waitOrPostponeAll<N extends ClusterNode>(
   v: ClusterView,
   nodes: readonly N[],
@@ -250,7 +252,7 @@ const closedGateProblem = (node: ClusterNode, reason: string, what = 'restarted'
     'Fix the nodes named here, then deploy again.',
   );
 
-/** @param host null for the whole cluster */
+/** Builds a problem that was found while planning. `host` is null if it concerns the whole cluster. */
 export const planProblem = (code: Problem['code'], host: string | null, message: string, hint: string): Problem => ({
   code,
   host,
@@ -284,14 +286,17 @@ export const postpone = (problems: readonly PostponedChange[]): PlannerDecision 
   optional: true,
 });
 
-/** Returns the first decision of the rules that is no postponement; otherwise all postponed changes, or null. */
+/**
+ * Tries the rules in order, and returns the first decision that does not postpone. If there is none, returns all
+ * postponed changes as one decision, or null if no rule has decided anything.
+ */
 export function firstDecision(rules: readonly Rule[], v: ClusterView): PlannerDecision | null {
   const waiting: PostponedChange[] = [];
   for (const rule of rules) {
     const answer = rule(v);
     if (answer === null) continue;
     if (answer.kind === 'blocked' && answer.optional === true) waiting.push(...answer.problems);
-    // The run may end with this wait.
+    // A wait carries the changes postponed so far, because the run may end there and must report them.
     else return answer.kind === 'wait' && waiting.length > 0 ? { ...answer, waiting } : answer;
   }
   return waiting.length === 0 ? null : postpone(waiting);

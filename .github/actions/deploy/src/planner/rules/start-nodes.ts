@@ -27,7 +27,10 @@ import {
 } from './rule.ts';
 import { mayChangeRelease, restartWithNewRelease, versionDiffers } from './upgrade.ts';
 
-/** Whether a start can help: the node is down, not joining, and not restarted by Docker with its current definition. */
+/**
+ * Whether starting the node can help: it is down, it is not joining, and Docker is not already restarting it with its
+ * declared definition.
+ */
 export const canBeStarted = (node: ClusterNode): boolean =>
   isSelectedAndReachable(node) &&
   isNodeDown(node) &&
@@ -52,12 +55,12 @@ export const mustKeepOldRelease = (v: ClusterView, node: ClusterNode): boolean =
   versionDiffers(v, node) && !mayChangeRelease(v, node);
 
 /**
- * A node whose release changes runs with the old one until its turn. If its container is gone, it has no old release to
- * run, and starts with the new one when its turn comes.
+ * Returns the step that starts a node that is down. In an upgrade or downgrade, the node starts with its old release
+ * until its turn. If its container is gone, it starts only when its turn comes, with the new release.
  */
 function startStep(v: ClusterView, node: ClusterNode): Step[] {
   const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
-  // With its new folders, the BE would stay down until all its data is copied.
+  // Start the BE on its old data folders: with the new ones, it would stay down until all its data is copied.
   if (needsBulkCopy(node)) return startWithOldContainerDefinition(v, node, gates);
   if (!versionDiffers(v, node))
     return [nodeStep(node, 'start', startReason(node), moveAndActivateOperations(node), gates)];
@@ -133,7 +136,7 @@ export function awaitFrontends(v: ClusterView): PlannerDecision | null {
   return awaitReady(v, coming);
 }
 
-/** Nothing is left to do for the node except to wait. */
+/** Whether the node needs no further step to come up: it is up to date, is joining, or was started by this run. */
 const onlyNeedsTime = (v: ClusterView, node: ClusterNode): boolean =>
   isUpToDate(node) || mayBeJoining(node) || v.memory.started[node.key] !== undefined;
 

@@ -27,9 +27,9 @@ import {
 import { refreshStep } from './without-restart.ts';
 
 /*
- * These rules manage HAProxy, keepalived, Prometheus, Alertmanager and Grafana, and the files of machines without
- * nodes. The cluster needs none of this, so these steps come after all others, and a failed one blocks nothing. That is
- * why each wave has one step.
+ * These rules manage the "tools" (HAProxy, keepalived, Prometheus, Alertmanager and Grafana), and the files of machines
+ * without FE or BE. The cluster works without them, so these steps come last and run one at a time: a failed step then
+ * blocks no other.
  */
 interface Tool {
   readonly host: CompiledHost;
@@ -42,7 +42,7 @@ interface Tool {
 const chosen = ({ request }: ClusterView, address: string, name: ServiceName | null): boolean =>
   selectsHost(request, address) && selectsService(request, name);
 
-/** The declared tools on machines that were reached. */
+/** Returns the declared proxy and monitoring services on the machines that answered. */
 const everyTool = (v: ClusterView): Tool[] =>
   placementsOf(v.desired.hosts).tools.flatMap(({ host, service, key }) => {
     const machine = v.machines.get(host.address);
@@ -56,11 +56,11 @@ const everyTool = (v: ClusterView): Tool[] =>
     };
   });
 
-/** Returns the declared tools that this run may change. */
+/** Returns the declared proxy and monitoring services that this run may change. */
 const toolsOf = (v: ClusterView): Tool[] =>
   everyTool(v).filter(({ host, service }) => chosen(v, host.address, service.name));
 
-/** The first of these steps that has not failed in this run. */
+/** Returns the decision to run the first of these steps that has not failed in this run; null if there is none. */
 function firstUnfailedStep(v: ClusterView, steps: readonly Step[]): PlannerDecision | null {
   const step = steps.find(({ host, service }) => !v.memory.spared?.includes(nodeKey(host ?? '', service ?? '')));
   if (step === undefined) return null;
@@ -69,7 +69,9 @@ function firstUnfailedStep(v: ClusterView, steps: readonly Step[]): PlannerDecis
   return { kind: 'wave', title, steps: [step], optional: true };
 }
 
-/** Uploads the machine's compiled folder unless it is there. No node needs it, so no earlier step has uploaded it. */
+/**
+ * Returns the upload of the host's compiled files, or [] if they are there. Earlier steps upload only for FEs and BEs.
+ */
 const upload = (host: CompiledHost, machine: ObservedMachine): Operation[] =>
   machine.staged.includes(host.digest) ? [] : [stageOperation(host)];
 
@@ -79,7 +81,7 @@ const refreshed = (host: CompiledHost, machine: ObservedMachine): Step[] =>
 const isCurrent = (tool: Tool): boolean =>
   isRunningOrRestarting(tool) && tool.container?.digest === tool.service.digest;
 
-/** Whether a proxy on another machine does not answer, or cannot take the virtual IP. Clients then need this one. */
+/** Whether a proxy on any machine other than `except` is down, or cannot take the virtual IP. */
 const isOtherProxyDown = (v: ClusterView, except: string): boolean =>
   everyTool(v).some(
     ({ host, service, key }) => isProxy(service.name) && host.address !== except && !nodeAnswers(v.world.answers, key),
@@ -89,13 +91,13 @@ const isOtherProxyDown = (v: ClusterView, except: string): boolean =>
 const isNeeded = (v: ClusterView, { host, service, key }: Tool): boolean =>
   isProxy(service.name) && nodeAnswers(v.world.answers, key) && isOtherProxyDown(v, host.address);
 
-/** The machine with the virtual IP comes last, so that the address moves only once. */
+/** Sort key that puts the proxy with the virtual IP last, so that the address moves only once. */
 const virtualIpRank = ({ service, machine }: Tool): number =>
   Number(isProxy(service.name) && machine.keepalived?.holds === true);
 
 /**
- * Tells running keepalived instances about a new one, which would otherwise take the virtual IP too. Machines with
- * nodes have got their files already.
+ * Returns the steps that add a new keepalived to the configuration of the running ones, so that it does not take the
+ * virtual IP too. Covers only machines without FE or BE, because earlier steps have updated the files of the others.
  */
 function keepalivedPeerUpdates(v: ClusterView): Step[] {
   const all = toolsOf(v).filter(({ service }) => service.kind === 'keepalived');
@@ -126,10 +128,12 @@ export function startTools(v: ClusterView): PlannerDecision | null {
   return firstUnfailedStep(v, [...keepalivedPeerUpdates(v), ...steps]);
 }
 
-/** Starts of a container after which it may count as crashing. */
+/** A container that Docker has restarted this often, and is restarting again, counts as crashing. */
 const STARTS = 3;
 
-/** Waits for tools that may still be on their way up. The verification reports those that do not answer. */
+/**
+ * Waits for proxy and monitoring services that are still starting. The final verification reports those that stay down.
+ */
 export const awaitTools = (v: ClusterView): PlannerDecision | null =>
   awaitProxies(v) ?? awaitSome(v, 'the monitoring answers', false);
 
@@ -154,8 +158,8 @@ function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDec
 }
 
 /**
- * Removes tools that cluster.yaml no longer names, after the new ones run, and a proxy only when those that stay
- * answer. Their data stays.
+ * Removes proxy and monitoring services that cluster.yaml no longer names, after the new ones have started. Their data
+ * stays. A proxy is removed only while the proxies on the other machines answer.
  */
 export function removeTools(v: ClusterView): PlannerDecision | null {
   const declared = new Set(placementsOf(v.desired.hosts).tools.map(({ key }) => key));
@@ -177,7 +181,7 @@ export function removeTools(v: ClusterView): PlannerDecision | null {
       return [nodeStep(tool, 'remove', reason, [stopOperation(tool), removeContainerOperation(tool), retire])];
     }),
   );
-  // HAProxy closes its connections while the address is still there, or their clients would not notice.
+  // Remove keepalived last: HAProxy must close its connections while the virtual IP exists, or clients do not notice.
   const ordered = steps.toSorted((a, b) => Number(a.service === KEEPALIVED) - Number(b.service === KEEPALIVED));
   return firstUnfailedStep(v, ordered);
 }
@@ -186,7 +190,8 @@ const kindOf = (name: ToolName) => name.replace('starrocks-', '') as ToolService
 
 /** Replaces files on machines without nodes whose change needs no restart, such as the targets of Prometheus. */
 export function refreshToolMachines(v: ClusterView): PlannerDecision | null {
-  // A proxy that waits for its turn gets its files when it is replaced. No approved plan has an earlier refresh.
+  // Skip machines whose proxy waits to be replaced. The replacement brings its files, and an earlier refresh would be a
+  // step that the approved plan does not have.
   const waiting = awaitProxies(v) === null ? [] : toolsOf(v).filter(tool => !isCurrent(tool) && isNeeded(v, tool));
   const steps = v.desired.hosts.flatMap((host): Step[] => {
     const machine = v.machines.get(host.address);

@@ -54,7 +54,10 @@ const releaseAt = (node: ClusterNode): string | null => {
   return node.answers === true ? (told ?? tagged) : (tagged ?? told);
 };
 
-/** Whether the node still has to change. With the declared image, its row shows the old release until a heartbeat. */
+/**
+ * Whether the node still runs another release than the declared one. False as soon as its container has the declared
+ * image, although StarRocks shows the old release until the next heartbeat.
+ */
 export function versionDiffers(v: ClusterView, node: ClusterNode): boolean {
   if (node.container?.image === node.service.image) return false;
   const release = releaseAt(node);
@@ -201,7 +204,10 @@ function whyUnseen(v: ClusterView, address: string): string {
   return answer === undefined || answer.known ? 'it was not asked' : answer.reason;
 }
 
-/** Other changes in cluster.yaml. They would run in a cluster of two releases, so the release change refuses them. */
+/**
+ * Returns the pending additions, removals, role changes and data moves. An upgrade or downgrade refuses them, because
+ * they would run in a cluster with two releases.
+ */
 function otherPendingChanges(v: ClusterView): { readonly host: string; readonly does: string }[] {
   const added = [...v.frontends, ...v.backends].filter(node => node.row === null && node.container === null);
   // Without a leader, a node on an unreachable machine may still be registered.
@@ -263,8 +269,8 @@ const BALANCING_OFF = {
 } satisfies Partial<UpgradeSettings>;
 
 /**
- * Whether an FE must still go back to an older series while a newer FE may lead. An older FE exits at the first journal
- * entry that it does not know (EditLog.loadJournal), unless a setting lets it skip the entry (downgrade.md).
+ * Whether an FE must still be downgraded to an older minor release, while a newer FE may lead. An older FE exits at the
+ * first unknown journal entry (EditLog.loadJournal), unless a setting lets it skip the entry (downgrade.md).
  */
 const goesBackASeries = (v: ClusterView): boolean =>
   releasesOf(v, v.frontends).some(release => isNewer(v, release) && seriesOf(release) !== seriesOf(v.desired.version));
@@ -308,8 +314,9 @@ const note = (
 ): Step => nodeStep(node, 'note', reason, [{ kind: 'writeSwitches', host: node.host.address, ...written }]);
 
 /**
- * Switches balancing off, so that the cluster does not copy the tablets of a BE that only restarts. An FE forgets this
- * when it restarts, so the rule repeats it. Unhealthy tablets may be repaired before the next node restarts.
+ * Switches tablet balancing off during a release change, so that StarRocks does not copy the tablets of a restarting
+ * BE. Repeats this after an FE restarts and forgets it. Tablet repair stays on while more tablets are unhealthy than
+ * before.
  */
 export const suspendBalancing: Rule = v => {
   const before = savedSwitches(v);
@@ -362,7 +369,7 @@ const isAsBefore = (v: ClusterView, node: FeNode, before: UpgradeSettings): bool
 export const restoreBalancing: Rule = v => {
   const before = savedSwitches(v);
   if (before === null) return null;
-  // Some FEs have yet to go back. One of them may become the leader, so the older FEs must still read its journal.
+  // In an unfinished downgrade, a newer FE may become the leader, so the older FEs must still skip its unknown entries.
   const reads_newer = versionChange(v) !== null && v.frontends.some(readsNewer);
   const wanted = reads_newer ? whileReleasesDiffer(v, before) : before;
   const told = switchTo(v, 'resume', wanted, 'restore tablet balancing and cloning');

@@ -33,7 +33,10 @@ import {
 } from './rule.ts';
 import { isBalancingSuspended, versionChange } from './upgrade.ts';
 
-/** Postpones the drift of declared settings that this run can neither set back live nor fix with a planned restart. */
+/**
+ * Reports as postponed the running settings that differ from cluster.yaml and that this run cannot fix, because they
+ * need a restart and none is planned.
+ */
 export function postponeUnfixableDrift(v: ClusterView): PlannerDecision | null {
   if (v.world.setting_drift === undefined) return null;
   const left = groupDrift(
@@ -55,7 +58,7 @@ export function postponeUnfixableDrift(v: ClusterView): PlannerDecision | null {
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */
 export function refreshFiles(v: ClusterView): PlannerDecision | null {
   const steps = selectedMachines(v).flatMap(({ host, machine }): Step[] => {
-    // `refreshToolMachines` uploads the files of a machine without nodes first.
+    // Skip machines without FE or BE: `refreshToolMachines` handles them, because their files must be uploaded first.
     if (hasNoNodes(host)) return [];
     return refreshStep(host, refreshableFiles(v, host, machine), outdatedServicesByHost(v).has(host.address));
   });
@@ -94,8 +97,8 @@ const outdatedServicesByHost = memoize((v: ClusterView): ReadonlyMap<string, Rea
 });
 
 /**
- * Returns the differing files that no outdated service reads. Docker restarts such a service with the files on disk, so
- * those must stay as its old definition had them.
+ * Returns the changed files that can be replaced now, because no service with a pending restart reads them. Docker may
+ * restart such a service at any time, and it must then find the files of its old definition.
  */
 export function refreshableFiles(v: ClusterView, host: CompiledHost, machine: ObservedMachine): readonly string[] {
   const stale = staleFiles(host, machine);
@@ -141,7 +144,9 @@ export function peerListDifference(
   };
 }
 
-/** Whether the node's new memory share is still used by a draining BE on the same machine. */
+/**
+ * Whether the node's memory change must wait, because a BE that is being removed still uses memory on the same machine.
+ */
 export const needsMemoryOfDrainingBackend = (v: ClusterView, node: ClusterNode): boolean =>
   v.world.memory_changes?.[node.key] !== undefined &&
   isNodeUp(node, v.memory) &&
@@ -173,7 +178,9 @@ export function applyMemoryLimits(v: ClusterView): PlannerDecision | null {
   return waveOrNull('change memory limits without a restart', steps);
 }
 
-/** Returns the rule that fixes the differences of one SQL entry, on the nodes that the run may change. */
+/**
+ * Returns the planner rule that sends SQL to fix one part of the configuration, on the nodes that the run may change.
+ */
 export const applyBySql =
   (action: SqlAction): Rule =>
   v => {
@@ -193,7 +200,10 @@ function stepFor(action: SqlAction, difference: SqlDifference<SqlEntryStatement>
     : nodeStep(at, action, reason, operations);
 }
 
-/** Skips the rule during a release change: every node restarts then, and the overridden settings must not change. */
+/**
+ * Disables a rule during an upgrade or downgrade, when every node restarts anyway, and the temporary tablet balancing
+ * settings must not change.
+ */
 export const skipDuringReleaseChange =
   (rule: Rule): Rule =>
   v =>

@@ -20,7 +20,7 @@ export const blacklistDeviations = (v: ClusterView): Deviation[] =>
   blacklistedBackends(v).flatMap(node =>
     [...groupBy(blacklistingsOf(v.world, node), ({ by }) => by).values()].flatMap((entries): Deviation[] => {
       const [{ by }] = entries;
-      // StarRocks lists each dead BE that it has tried, and the dead row is reported.
+      // Skip a dead BE that StarRocks has blacklisted by itself: it is already reported as dead.
       if (by === 'starrocks' && node.row?.alive !== true) return [];
       return [
         {

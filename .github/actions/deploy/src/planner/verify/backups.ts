@@ -55,7 +55,7 @@ export function lateBackupDeviations(
 
 const PROVE = '`npm run backup -- --prove` brings a part of the last one back, and compares it.';
 
-/** Shows the time, not the age, which would differ in every check. */
+/** Names the last backup by its start time. Its age would make the text differ in every check. */
 const from = (one: ObservedBackup | undefined): string =>
   one === undefined ? 'none' : `the last one from ${one.begun.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 

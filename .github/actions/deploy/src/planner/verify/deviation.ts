@@ -35,7 +35,7 @@ export type DeviationKind =
 /** A difference between the cluster and its declaration. */
 export interface Deviation {
   readonly kind: DeviationKind;
-  /** `warning`: worth knowing, but the cluster still counts as declared. */
+  /** With only `warning` deviations, the cluster still counts as matching cluster.yaml. */
   readonly severity: 'error' | 'warning';
   /** `address/service`; `address:port` for an undeclared node; null for the whole cluster. */
   readonly node: string | null;
@@ -56,7 +56,7 @@ interface Change {
 }
 
 /**
- * Returns the deviations, with those turned into warnings that a pending change of their machine explains.
+ * Turns errors into warnings where a pending change on the same machine explains them.
  * @param changes postponed, or not deployed yet
  */
 export const demotePendingDeviations = (all: readonly Deviation[], changes: readonly Change[]): readonly Deviation[] =>

@@ -1,10 +1,10 @@
-/** Reads that a BE runs, INSERTs, and Stream Loads. */
+/** The kinds of test statements that a run sends to measure interruptions: queries on BEs, INSERTs and Stream Loads. */
 export const PROBE_STATEMENT_KINDS = ['be_reads', 'inserts', 'loads'] as const;
 export type ProbeStatementKind = (typeof PROBE_STATEMENT_KINDS)[number];
 
 /**
- * Failures and gaps that probes met while a run changed nodes. A kind of statement is absent if none was sent, as in
- * all records of releases before 0.4.0.
+ * How much a run interrupted clients, as measured with test statements (probes). A kind of statement is absent if none
+ * was sent, as in all records of releases before 0.4.0.
  */
 export interface ClientInterruption extends Readonly<Partial<Record<ProbeStatementKind, StatementStats>>> {
   /** Queries that were sent to FEs which should have answered. */
@@ -17,7 +17,7 @@ export interface ClientInterruption extends Readonly<Partial<Record<ProbeStateme
   readonly writes: AvailabilityGaps;
   /** New connections through the proxies of clients; absent if there are none that answered. */
   readonly connections?: ConnectionStats;
-  /** Absent unless the run was asked to check writes. */
+  /** The test rows that were written and lost; absent unless the run was asked to check writes. */
   readonly rows?: WrittenRows;
   /** Why the last of the failed statements failed, as a clause; absent if none did. */
   readonly last_error?: string;
@@ -37,25 +37,25 @@ export interface ConnectionStats {
   readonly failed: number;
 }
 
-/** Rows that the run wrote meanwhile, and that StarRocks acknowledged. */
+/** Counts the test rows that StarRocks acknowledged during a run, and how many of them were missing afterwards. */
 export interface WrittenRows {
   readonly written: number;
-  /** null if nobody could read them back. */
+  /** Number of acknowledged rows that were missing afterwards; null if the rows could not be read back. */
   readonly lost: number | null;
 }
 
 export interface AvailabilityGaps {
   readonly count: number;
-  /** 0 if there was none. */
+  /** Length of the longest gap; 0 if there was no gap. */
   readonly longest_seconds: number;
   /** The change of leader during the longest gap; null if there was none. */
   readonly leader: { readonly from: string; readonly to: string } | null;
 }
 
-/** A client's statement that any FE answers by itself, or one that only the leader can answer. */
+/** The kind of test statement: any FE answers a `read` by itself, while a `write` needs the leader. */
 export type ProbeKind = 'read' | 'write';
 
-/** Times are milliseconds of one monotonic clock. */
+/** A period of time, in milliseconds of a monotonic clock. */
 interface Span {
   readonly begin: number;
   readonly end: number;
@@ -66,16 +66,16 @@ interface LeaderChange extends Span {
   readonly to: string;
 }
 
-/** A shorter silence is no gap: a slow network or a busy machine causes one too. */
+/** The shortest time without answers that counts as a gap. A slow network or a busy machine can cause shorter ones. */
 const SHORTEST_GAP_MS = 1000;
 
-/** Ticks come more often than this, so a longer pause means that the runner was too busy to notice an answer. */
+/** If two calls of `tick` are further apart than this, the runner itself was too busy to notice an answer. */
 const BUSY_MS = 250;
 
 /** Number of leader changes to keep. Each explains a gap that has just ended, so old ones are not needed. */
 const MOVES = 10;
 
-/** Turns the results of single probes into what clients noticed. Needs the same little memory however long it runs. */
+/** Sums up the results of test statements into the failures and gaps that clients noticed. Uses constant memory. */
 export class InterruptionMeter {
   #now: number;
   #lastBusy = Number.NEGATIVE_INFINITY;
@@ -120,7 +120,7 @@ export class InterruptionMeter {
   failed(kind: ProbeKind, fe: string, { begin, end }: Span): void {
     this.tick(end);
     this.#silence[kind].confirm();
-    // Without a leader, statements for it fail on every FE: that is a gap, and no fault of one of them.
+    // Do not blame an FE for a failed write: without a leader, writes fail on every FE, which counts as a gap instead.
     if (kind === 'write' || !this.#expected.has(fe) || this.#lastBusy >= begin) return;
     this.#probes += 1;
     this.#failed.set(fe, (this.#failed.get(fe) ?? 0) + 1);

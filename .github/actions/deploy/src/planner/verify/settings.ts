@@ -7,7 +7,10 @@ import type { Deviation } from './deviation.ts';
 
 const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
 
-/** Names running values for which cluster.yaml has no line. No deploy changes them: somebody may depend on them. */
+/**
+ * Warns of settings that somebody changed on running nodes, and that cluster.yaml does not mention. A deploy does not
+ * reset them, because somebody may depend on them.
+ */
 export const manualSettingDeviations = (v: ClusterView): Deviation[] =>
   groupDrift(v, ({ declared }) => !declared).map(({ name, running, expected, nodes, where, toKeep }) => ({
     kind: 'set-by-hand',
@@ -60,6 +63,9 @@ const byNode = memoize((v: ClusterView) => {
   return groupBy(all, ({ node }) => node ?? '');
 });
 
-/** Returns the deviations in the things that SQL applies. @param node its key; null for the whole cluster */
+/**
+ * Returns the deviations in configuration that is applied with SQL, such as root's password or a location label.
+ * @param node `address/service`; null for the whole cluster
+ */
 export const sqlDeviations = (v: ClusterView, node: string | null): readonly Deviation[] =>
   byNode(v).get(node ?? '') ?? [];

@@ -5,7 +5,7 @@ import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/virtual-
 import { machineAt, nodeAnswers, nodeKey, reachedMachines, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
-/** Returns one finding for each tool that does not work. */
+/** Reports each proxy or monitoring service that does not work, and machines that wrongly have the virtual IP. */
 export const toolDeviations = (desired: ClusterJson, after: World): Deviation[] => [
   ...silentTools(desired, after),
   ...strayAddresses(desired, after),
@@ -50,7 +50,7 @@ function strayAddresses(desired: ClusterJson, { hosts }: World): Deviation[] {
 
 type Row = Readonly<Record<string, string>>;
 
-/** Returns one row for each tool that watches the cluster, for people. */
+/** Returns one row of the status table for each monitoring service. */
 export const monitoringTableRows = (desired: ClusterJson, after: World): Row[] =>
   placementsOf(desired.hosts).tools.flatMap(tool =>
     isProxy(tool.service.name) ? [] : { Monitoring: tool.service.kind, ...stateOf(tool, after) },
@@ -62,7 +62,9 @@ export const proxyTableRows = (desired: ClusterJson, after: World): Row[] =>
     isProxy(tool.service.name) ? { 'For clients': nameOf(tool, after), ...stateOf(tool, after) } : [],
   );
 
-/** Adds the host to the name of keepalived, because all its rows have the same URL. */
+/**
+ * Returns a proxy's name for the status table. For keepalived it adds the host, because all instances share one URL.
+ */
 function nameOf({ host, service: { kind, moving_address } }: Placement<ToolService>, { hosts }: World): string {
   if (moving_address === undefined) return kind;
   return `${kind} on ${host.address}${virtualIpHolders(moving_address, hosts).includes(host.address) ? ' (has the address)' : ''}`;
@@ -78,7 +80,7 @@ const urlOf = ({ host, service }: Placement<ToolService>): string =>
 
 const OUTDATED = 'its container has another definition';
 
-/** Says in one clause why the tool does not work; null if it works, or if its machine did not answer. */
+/** Says why a proxy or monitoring service does not work; null if it works, or if its machine did not answer. */
 function troubleOf({ host, service, key }: Placement<ToolService>, { hosts, answers }: World): string | null {
   const machine = machineAt(hosts, host.address);
   if (machine === undefined) return null;

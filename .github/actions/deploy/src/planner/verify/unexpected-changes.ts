@@ -42,7 +42,7 @@ export function unexpectedMemberChanges(
   const now = new Map(nodes(declared, after, restarting).map(node => [node.key, node]));
   // A BE keeps its id when a step gives it the new address of its machine.
   const moved = new Set([...now.values()].flatMap(node => (named.has(node.key) ? (idOf(node) ?? []) : [])));
-  // A later step may drop the BE's old row, if its storage is gone.
+  // Ignore the old address of a BE that has moved: a later step may drop that row if the BE's storage is gone.
   const former = formerPlaces(declared, before, named);
   return nodes(declared, before.cluster.value, restarting)
     .filter(node => !former.has(node.place))
@@ -95,7 +95,7 @@ function differences(was: RowSnapshot, is: RowSnapshot | undefined): (readonly [
 }
 
 /**
- * The key is that of the declared node, or `address:port` for a node that was never declared.
+ * Returns a snapshot of each FE and BE row. Its key is `address/service`, or `address:port` for an undeclared node.
  * @param restarting hosts whose FEs may have restarted after an election
  */
 function nodes(declared: readonly CompiledHost[], rows: ClusterRows, restarting: ReadonlySet<string>): RowSnapshot[] {

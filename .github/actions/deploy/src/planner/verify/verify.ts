@@ -43,9 +43,9 @@ import { unexpectedMemberChanges } from './unexpected-changes.ts';
 const lagAllowed = 10_000;
 
 /**
- * Compares the cluster with generated/, and the nodes that no step named with their earlier state.
- * @param before the world before the first step; null skips the comparison with it
- * @param named keys (nodeKey) of the nodes that steps of this run named
+ * Checks that the cluster matches generated/, and that nodes which the run did not touch are unchanged.
+ * @param before the state before the first step; null skips the second check
+ * @param named `address/service` of the nodes that steps of this run touched
  * @returns [] if the cluster is as declared
  */
 export function verifyCluster(
@@ -85,7 +85,7 @@ export function verifyCluster(
     ...manualSettingDeviations(v),
     ...(before === null ? [] : unexpectedMemberChanges([...desired.hosts, ...after.leaving], before, rows, named)),
   ];
-  // A failed node keeps the others from reporting their settings, and matters more.
+  // Report unreadable settings only if there is no error: a failed node can be their cause, and matters more.
   const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadableSettingDeviations(v);
   return [...found.map(stoppedOnPurpose(after)), ...unread, ...toolDeviations(own, after)];
 }
@@ -101,7 +101,10 @@ const withoutOtherClusters = (desired: ClusterJson, { hosts }: World): ClusterJs
   }),
 });
 
-/** @param elsewhere machines of other clusters are declared, and may be the reason why there is no leader */
+/**
+ * Explains why no leader answers, with advice.
+ * @param elsewhere some declared machines belong to another cluster, which may be the reason
+ */
 function withoutLeader({ frontends, world }: ClusterView, reason: string, elsewhere: boolean): Deviation[] {
   if (frontends.some(({ key }) => isTimedOutAnswer(world.answers[key])))
     return [finding('unknown', null, "the leader's rows", reason, 'Look again in a minute: FEs are slow to answer.')];
@@ -137,7 +140,7 @@ const stoppedOnPurpose =
     return { ...one, found: `${one.found}: a run stopped it to reboot the machine${ended}`, hint: RESUME_REBOOT_HINT };
   };
 
-/** The machine may be down, so a hint to read its logs may be useless. */
+/** The advice for a dead or silent node. It does not point to the logs, because the whole machine may be down. */
 const DIAGNOSE_HINT = 'Run `npm run repair -- diagnose`: it names the cause.';
 
 const startFollowers = 'Start the follower FEs that are down: more than half of them must run before one can lead.';
@@ -248,7 +251,7 @@ function otherImages(host: CompiledHost, after: World): Deviation[] {
 }
 
 function wrongPorts(node: string, hint: string, pairs: readonly (readonly [string, number, number])[]): Deviation[] {
-  // Ports are 0 or -1 until the first heartbeat.
+  // StarRocks shows 0 or -1 as a node's ports until its first heartbeat, so ignore these values.
   const wrong = pairs.filter(([, expected, found]) => found > 0 && found !== expected);
   if (wrong.length === 0) return [];
   const text = (at: 1 | 2) => wrong.map(pair => `${pair[0]} ${pair[at]}`).join(', ');

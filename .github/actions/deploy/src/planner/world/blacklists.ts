@@ -27,7 +27,7 @@ interface Backend {
 export interface BackendBlacklisting {
   /** Address of the FE. */
   readonly frontend: string;
-  /** StarRocks adds a BE after a failed connection, and removes it again by itself. */
+  /** Who added the entry. StarRocks adds one after a failed connection, and later removes it by itself. */
   readonly by: 'run' | 'person' | 'starrocks';
 }
 
@@ -35,15 +35,15 @@ export interface BackendBlacklisting {
 export const recordedBlacklistFrontends = ({ machine, service }: Backend): readonly string[] =>
   machine?.be[service.name]?.blacklisted_on ?? [];
 
-/** Returns the list of this FE; null if it was not read. */
+/** Returns the BE blacklist of this FE; null if it was not read, or if the FE does not answer. */
 export function blacklistOf({ blacklists, answers }: World, frontend: string): readonly BlacklistEntry[] | null {
   const list = blacklists?.[frontend];
   return list?.known === true && nodeAnswers(answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
 }
 
 /**
- * Returns the FEs that keep clients away from this BE. An entry that a run has recorded counts until the FE shows that
- * the entry is gone, or until the FE stops.
+ * Returns one entry for each FE that has blacklisted this BE. If a run has asked an FE to blacklist it and that FE's
+ * list cannot be read, the entry is assumed to exist until the FE stops.
  */
 export function blacklistingsOf(world: World, node: Backend): BackendBlacklisting[] {
   const { row } = node;

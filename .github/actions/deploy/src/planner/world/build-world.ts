@@ -19,7 +19,7 @@ export const EMPTY_FE_DATA: FeData = {
   state: { member: null, joining: false, founding: false, refused: false, peers: [], switches: null },
 };
 
-/** A machine that this tool never touched and that has everything a deploy needs; `memory` is in bytes. */
+/** Returns an unused machine with all that a deploy needs, for simulations. `memory` is its RAM in bytes. */
 export const freshMachine = (memory: number): ObservedMachine => ({
   clock_skew_ms: 0,
   docker: known({ engine: '28', compose: '2.26' }),
@@ -39,7 +39,10 @@ export const freshMachine = (memory: number): ObservedMachine => ({
   lock: null,
 });
 
-/** Fresh machines that all answer, and no cluster; `memory` is in bytes for each machine. */
+/**
+ * Returns a simulated state in which all declared machines are reachable and empty. `memory` is each machine's RAM in
+ * bytes.
+ */
 export const freshWorld = (desired: ClusterJson, memory = Number.POSITIVE_INFINITY): World => ({
   hosts: Object.fromEntries(desired.hosts.map(host => [host.address, known(freshMachine(memory))])),
   cluster: unknown('no FE answers'),

@@ -35,7 +35,7 @@ const DEFAULT_SWITCHES: UpgradeSettings = {
   metadata_ignore_unknown_operation_type: 'false',
 };
 
-/** Returns the world after everything that running processes do on their own: found, elect, join, send heartbeats. */
+/** Simulates what running nodes do on their own: create the cluster, elect a leader, join, and send heartbeats. */
 export function worldAfterHeartbeats(desired: ClusterJson, world: World): World {
   const seen = reachedMachines(world.hosts);
   const machines = withoutCrashing(desired, seen, world.answers);
@@ -103,7 +103,7 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
       leader,
       frontends,
       backends: withDrainedTablets(desired, backends),
-      // StarRocks makes its own tables as soon as BEs are alive.
+      // StarRocks creates internal tables as soon as a BE is alive, so the tablet count changes from 0 to unknown.
       ...(rows.tablets === 0 && backends.some(row => row.alive && row.computes !== true) && { tablets: null }),
     }),
     answers,
@@ -117,8 +117,8 @@ const settledBlacklist = (list: Known<readonly BlacklistEntry[]> | undefined): K
   known(list?.known === true ? list.value.filter(({ automatic }) => !automatic) : []);
 
 /**
- * Returns the machines with crash-looping nodes marked as stopped, if cluster.yaml has corrected their definition
- * since: they cannot recover before they get the new one. A node whose release changes must wait for its turn instead.
+ * Marks a crash-looping container as stopped if cluster.yaml has a new definition for it with the same image, because
+ * it cannot recover before it is replaced. If the image changes too, the node waits for its turn in the upgrade.
  */
 function withoutCrashing(
   { hosts }: ClusterJson,
@@ -138,7 +138,7 @@ function withoutCrashing(
   return found ?? machines;
 }
 
-/** Returns the world after a wait. Unhealthy tablets are copied if the scheduler is on and enough BEs can take them. */
+/** Simulates a wait: unhealthy tablets are repaired if the tablet scheduler is on and enough BEs can take replicas. */
 export function worldAfterWait(desired: ClusterJson, world: World): World {
   const after = worldAfterHeartbeats(desired, world);
   const rows = after.cluster.known ? after.cluster.value : null;
@@ -154,7 +154,7 @@ function mapOrSame<T>(all: readonly T[], change: (one: T) => T): readonly T[] {
   return after.every((one, at) => one === all[at]) ? all : after;
 }
 
-/** Returns the same object if nothing changes, as in most waves of a long plan: a copy would be slow. */
+/** Applies `change`, but returns the same object if no value differs, because copying would slow long plans down. */
 function updateOrSame<T extends object>(before: T, change: Partial<T>): T {
   for (const key in change) if (before[key] !== change[key]) return { ...before, ...change };
   return before;
@@ -170,8 +170,8 @@ function withAnswers(before: World['answers'], answering: ReadonlyMap<string, bo
 }
 
 /**
- * Adds the rows of nodes that register themselves. The start script of an empty node does that at an FE that it knows,
- * but only while root needs no password. Otherwise the node waits until the deploy registers it.
+ * Simulates new nodes that register themselves. The start script of a node without data does so at a running FE, but
+ * only while root has no password. Otherwise the node waits until the deploy registers it.
  */
 function withSelfRegisteredNodes(
   desired: ClusterJson,
@@ -227,9 +227,9 @@ function versionOf(
 }
 
 /**
- * Returns the machines that change with heartbeats: containers that answer become healthy, and members save the cluster
- * id.
- * @param fresh BEs with their first heartbeat, by host
+ * Simulates the effect of heartbeats on the machines: the containers of answering nodes become healthy, and nodes that
+ * have joined save the cluster id. Returns only the machines that change.
+ * @param fresh the BEs that get their first heartbeat, by host
  */
 function changedMachines(
   machines: MachinesByAddress,
@@ -287,7 +287,7 @@ function withMembership(machine: ObservedMachine, row: FrontendRow, isShared: bo
   }));
 }
 
-/** The first heartbeat writes the cluster id into a BE's storage. */
+/** Marks the storage of these BEs as belonging to the cluster `id`, as their first heartbeat does. */
 function withStorage(machine: ObservedMachine, names: readonly ServiceName[], id: string): ObservedMachine {
   const whole = names.map(name => [name, { storage: 'whole', cluster_id: id, member: id }] as const);
   return { ...machine, be: { ...machine.be, ...Object.fromEntries(whole) } };
@@ -312,7 +312,7 @@ function withLeader(rows: readonly FrontendRow[]): readonly FrontendRow[] | null
 export const countBackendsAcceptingTablets = (rows: readonly BackendRow[]): number =>
   rows.filter(row => row.alive && !row.system_decommissioned && row.computes !== true).length;
 
-/** Tablets leave decommissioned BEs if enough other BEs can take them. */
+/** Simulates a drain: decommissioned BEs end up with no tablets, if enough other BEs can take them. */
 function withDrainedTablets(desired: ClusterJson, rows: readonly BackendRow[]): readonly BackendRow[] {
   if (!rows.some(row => row.system_decommissioned && row.tablet_num !== 0)) return rows;
   if (countBackendsAcceptingTablets(rows) < desired.default_replication_num) return rows;
@@ -325,11 +325,16 @@ const isRunning = (machine: ObservedMachine | undefined, service: string): boole
   (machine.containers.some(one => one.service === service && canRun(machine, one)) ||
     machine.by_hand.some(one => one.service === service && canRun(machine, one)));
 
-/** A BE notices lost data only when it starts, so a process that is past its start keeps running without the data. */
+/**
+ * Whether the BE's container runs and is past its start. It then survives lost data, which a BE notices only at start.
+ */
 const keepsRunningWithoutData = ({ containers }: ObservedMachine, name: string): boolean =>
   containers.some(({ service, state, health }) => service === name && state === 'running' && health !== 'starting');
 
-/** Docker restarts a container until it runs, unless the start script refuses to start a member without its data. */
+/**
+ * Whether the container runs, or will run once Docker has restarted it. A BE that has lost its data does not, because
+ * its start script refuses.
+ */
 function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'service' | 'state'>): boolean {
   const data = be[service as ServiceName];
   if (data?.lost !== undefined) return false;
@@ -337,7 +342,10 @@ function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'se
   return data?.storage !== 'empty' || data.member === null;
 }
 
-/** A leader needs a majority of the followers with metadata. If no FE has metadata, the founding FE leads alone. */
+/**
+ * Simulates an election, which needs a majority of the followers that have metadata. If no FE has metadata, the first
+ * FE (`master_host`) creates the cluster and leads it alone.
+ */
 function electLeader(desired: ClusterJson, { cluster }: World, machines: MachinesByAddress): World['cluster'] {
   if (cluster.known) return cluster;
   const fes = desired.hosts.flatMap(host => (host.fe === null ? [] : [{ host, fe: host.fe }]));
@@ -395,7 +403,10 @@ function knownBackends(desired: ClusterJson, machines: MachinesByAddress): Backe
   });
 }
 
-/** A compute node keeps no record of its membership, so it counts as registered if it has a container. */
+/**
+ * Whether the machine's records show that this BE was registered. A compute node keeps no records, so it counts as
+ * registered if it has a container.
+ */
 function wasMember({ be, containers }: ObservedMachine, { name, index }: BeService): boolean {
   if (index === 'cn') return containers.some(({ service }) => service === name);
   const data = be[name];

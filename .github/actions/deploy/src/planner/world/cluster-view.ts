@@ -40,9 +40,12 @@ export const selectsHost = ({ hosts }: RunRequest, address: string): boolean => 
 export const selectsService = ({ service }: RunRequest, name: ServiceName | null): boolean =>
   service === null || service === name;
 
-/** The facts that a run remembers about its own steps, because the leader shows a node alive throughout a restart. */
+/**
+ * What a run remembers about its own earlier steps, because observations do not show it. For example, the leader shows
+ * a node as alive throughout a restart.
+ */
 export interface RunMemory {
-  /** By node key: the start time in the node's row right before this run started the node. */
+  /** For each node that this run has started, by `address/service`: the start time that StarRocks showed before. */
   readonly started: Readonly<Record<string, { readonly start_time: string | null }>>;
   /** UnhealthyTabletNum before this run's first step. */
   readonly unhealthy_before: number | null;
@@ -50,15 +53,24 @@ export interface RunMemory {
   readonly dead_before?: ReadonlySet<string>;
   /** The FEs' newest metadata images at the moments when this run asked for a new one; absent if it has not asked. */
   readonly images?: Readonly<Partial<Record<MetadataImagePhase, Images>>>;
-  /** Reasons of waits that timed out, and keys of tools that failed: the run goes on without them. */
+  /**
+   * Optional work that the run has given up: the reasons of timed-out waits, and the `address/service` of each proxy or
+   * monitoring service that failed.
+   */
   readonly spared?: readonly string[];
-  /** Machines on which this run has run the `before` command; absent until the run has saved which ones it reboots. */
+  /**
+   * Machines on which this run has executed the user's `before` command. Absent until the run has marked the machines
+   * that it will reboot.
+   */
   readonly rebooting?: readonly string[];
-  /** Values of settings that this run has given to one node first. If that node fails, the run ends. */
+  /**
+   * Setting values that this run has tried on a single node, before the others get them. If that node fails, the run
+   * ends.
+   */
   readonly tried?: readonly string[];
 }
 
-/** The memory of a run in progress, which updates it. */
+/** The writable form of a run's progress, which the run updates after each operation. */
 export interface MutableRunMemory extends RunMemory {
   readonly started: Record<string, { readonly start_time: string | null }>;
   images?: NonNullable<RunMemory['images']>;
@@ -67,7 +79,7 @@ export interface MutableRunMemory extends RunMemory {
   tried?: readonly string[];
 }
 
-/** The memory of a run that begins in this world. */
+/** Returns the progress of a run that has done nothing yet, with the tablet health and the dead BEs at its start. */
 export function initialRunMemory(world: World): MutableRunMemory {
   const rows = world.cluster.known ? world.cluster.value : null;
   const listed = blacklistedIds(world);
@@ -75,7 +87,7 @@ export function initialRunMemory(world: World): MutableRunMemory {
     rows?.backends.filter(({ id, alive, computes }) => (!alive || listed.has(id)) && computes !== true) ?? [];
   return {
     started: {},
-    // A BE that starts without a disk misses replicas until they are copied. No other BE may restart before that.
+    // If a BE has lost a disk, tolerate no unhealthy tablets: no other BE may restart until its replicas are rebuilt.
     unhealthy_before: lacksDisk(world) ? 0 : (rows?.unhealthy_tablets ?? null),
     dead_before: new Set(dead.map(({ id }) => id)),
   };
@@ -86,7 +98,7 @@ const lacksDisk = ({ hosts }: World): boolean =>
     machine => machine.known && Object.values(machine.value.be).some(data => data?.lost !== undefined),
   );
 
-/** `before`: before any node changes its release. `after`: after all FEs have gone back to an older release. */
+/** When a metadata image is written: `before` any node changes its release, or `after` all FEs are downgraded. */
 export type MetadataImagePhase = 'before' | 'after';
 
 /** The journal ids of the newest metadata images, by address of the FE. */
@@ -101,7 +113,7 @@ export const newestMetadataImages = ({ image, shared_data, storage_image }: FeDa
   ...(shared_data ? [storage_image ?? -1] : []),
 ];
 
-/** Covers only the FEs that answer, because the leader sends a new image to no other. */
+/** Returns the ids of each FE's newest metadata images. Skips FEs that do not answer, because they get no new image. */
 export const metadataImagesByFrontend = (world: World): Images =>
   Object.fromEntries(
     Object.entries(world.hosts).flatMap(([address, machine]) => {
@@ -122,7 +134,7 @@ export interface ClusterNode {
   readonly key: string;
   readonly host: CompiledHost;
   readonly service: FeService | BeService;
-  /** null: the machine did not answer or is in maintenance. */
+  /** The observed state of the node's machine; null if the machine did not answer or is in maintenance. */
   readonly machine: ObservedMachine | null;
   /** The machine on which the leader runs; null where it is unknown. */
   readonly leader: ObservedMachine | null;
@@ -156,16 +168,16 @@ export interface ClusterView extends PlannerInput {
   readonly leavingBackends: readonly BeNode[];
 }
 
-/** Returns the view of the whole cluster for a reader that has changed nothing. */
+/** Builds a view of the whole cluster for code that only inspects it, such as reports: no step has run yet. */
 export const readOnlyView = (desired: ClusterJson, world: World): ClusterView =>
   buildView({ desired, world, request: FULL_DEPLOY, memory: EMPTY_RUN_MEMORY });
 
 export const EMPTY_RUN_MEMORY: RunMemory = { started: {}, unhealthy_before: null };
 
-/** Returns the declared FEs and the leaving ones, which may still vote. */
+/** Returns the declared FEs, and those that were removed from cluster.yaml but may still vote. */
 export const allFrontends = (v: ClusterView): readonly FeNode[] => [...v.frontends, ...v.leavingFrontends];
 
-/** Returns the declared BEs and the leaving ones, which may still hold replicas. */
+/** Returns the declared BEs, and those that were removed from cluster.yaml but may still hold replicas. */
 export const allBackends = (v: ClusterView): readonly BeNode[] => [...v.backends, ...v.leavingBackends];
 
 export const isFrontend = (node: FeNode | BeNode): node is FeNode => node.service.kind === 'fe';
@@ -254,9 +266,8 @@ export function unhealthyTabletsAtRunStart({ memory, rows, world }: ClusterView)
 }
 
 /**
- * Returns UnhealthyTabletNum from before any change: a restart tolerates that many. During a release change, this is
- * the number that its first run saved: otherwise a later run would accept the unhealthy tablets that a killed run has
- * left.
+ * Returns how many unhealthy tablets a restart tolerates: the number from before any change. An upgrade or downgrade
+ * uses the number that its first run saved, so that a later run does not accept damage that a killed run has left.
  */
 export const unhealthyTabletBaseline = memoize(
   (v: ClusterView): number =>
@@ -271,12 +282,12 @@ export const undeclaredBackendMembers = memoize(({ rows, desired, world }: Clust
   return rows?.backends.filter(row => places.every(those => backendPlacementOf(those, row) === undefined)) ?? [];
 });
 
-/** Returns the declared BEs that are not up. The result is cached, so the view's memory must not change afterwards. */
+/** Returns the declared BEs that are not up. The result is cached, so `v.memory` must not change afterwards. */
 export const unhealthyBackends = memoize((v: ClusterView): readonly BeNode[] =>
   v.backends.filter(node => !isNodeUp(node, v.memory)),
 );
 
-/** BEs and compute nodes that some FE does not use. For its clients, they are down. */
+/** Returns the BEs and compute nodes that any FE has blacklisted. For the clients of that FE, they are down. */
 export const blacklistedBackends = memoize((v: ClusterView): readonly BeNode[] =>
   allBackends(v).filter(node => blacklistingsOf(v.world, node).length > 0),
 );
@@ -298,13 +309,16 @@ export const isContainerRunning = (node: Pick<ClusterNode, 'container'>): boolea
 export const isRunningOrRestarting = (node: Pick<ClusterNode, 'container'>): boolean =>
   isContainerRunning(node) || node.container?.state === 'restarting';
 
-/** Whether the FE does not answer, and has the metadata of a founding or join that was never seen to finish. */
+/** Whether the FE does not answer, and its metadata is from an unfinished attempt to create or join a cluster. */
 export const hasUnfinishedJoin = ({ machine, service, answers }: ClusterNode): boolean => {
   const fe = service.kind === 'fe' ? machine?.fe : null;
   return answers !== true && (fe?.meta === 'partial' || (fe?.meta === 'whole' && fe.state.joining));
 };
 
-/** Whether the FE may be founding or joining right now. Its start script records it if that was interrupted. */
+/**
+ * Whether the FE may be creating or joining the cluster right now: it has not finished, its container runs, and its
+ * start script has not rejected the metadata as that of an interrupted attempt.
+ */
 export const mayBeJoining = (node: ClusterNode): boolean =>
   hasUnfinishedJoin(node) && isRunningOrRestarting(node) && node.machine?.fe.state.refused !== true;
 
@@ -353,7 +367,7 @@ const heardAgain = ({ container, machine, leader }: ClusterNode, row: FrontendRo
 export function lostFolders({ machine, service }: ClusterNode): readonly string[] {
   const data = machine?.be[service.name];
   if (data?.lost !== undefined) return data.lost.map(({ path }) => path);
-  // A machine that only remembers its cluster does not say which folders had data: all of them are empty then.
+  // If the machine has recorded only that the BE was a member, and all storage is empty, every folder counts as lost.
   const isEmptied = data?.storage === 'empty' && data.member !== null;
   return isEmptied ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host) : [];
 }
@@ -381,7 +395,7 @@ export function neverRan({ machine, service, container, row }: ClusterNode): boo
   return data === undefined || (data.storage === 'empty' && data.member === null);
 }
 
-/** A compute node never holds tablets. */
+/** Whether the node is a compute node (CN), which never holds tablets. */
 export const isComputeNode = ({ service }: BeNode): boolean => isComputeService(service);
 
 /** Whether this is a compute node or a fully drained BE, so that no tablet suffers while it is down. */
@@ -421,7 +435,7 @@ export const observedReleases = ({ row, container }: ClusterNode) => ({
 export const reportedStartTime = (row: FrontendRow | BackendRow): string | null =>
   'start_time' in row ? row.start_time : row.last_start_time;
 
-/** Cached for each observation of a machine, because several rules ask in every wave. */
+/** Caches the result of `staleFiles` for each observed machine, because the planner asks for it many times. */
 const staleOf = new WeakMap<ObservedMachine, { readonly host: CompiledHost; readonly paths: readonly string[] }>();
 
 /** Paths of the host whose bytes differ from the compiled ones. */

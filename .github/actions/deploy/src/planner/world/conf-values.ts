@@ -43,8 +43,8 @@ export const parseCompiledConf = (text: string, env: Variables): Map<string, str
   filledIn(assignments(text), env);
 
 /**
- * Reads a conf file that a person wrote, as the node does. Its start script takes the names in capitals. An FE reads
- * the others as Java's properties, and a BE or CN line by line (configbase.cpp).
+ * Parses a hand-written conf file as the node would. Names in capitals follow the rules of the start script. An FE
+ * reads the other lines as Java properties, and a BE or CN reads them one by one (configbase.cpp).
  */
 export function parseHandWrittenConf(kind: 'fe' | 'be' | 'cn', text: string, env: Variables): Map<string, string> {
   const isOfScript = ([name]: Setting): boolean => /^[A-Z][A-Z0-9_]*$/.test(name);
@@ -62,10 +62,16 @@ const filledIn = (settings: readonly Setting[], env: Variables): Map<string, str
     settings.map(([name, value]) => [name, value.replace(/\$\{(\w+)\}/g, (whole, one: string) => env[one] ?? whole)]),
   );
 
-/** A no-break space or a byte order mark is part of the key for StarRocks, which then ignores the line. */
+/**
+ * Matches `key = value`. A line with a no-break space or a byte order mark at its key does not match: StarRocks takes
+ * these as part of the key, and ignores the line.
+ */
 const ASSIGNMENT = /^[ \t\f]*([A-Za-z_][\w.]*)[ \t\f]*=[ \t\f]*(.*?)[ \t\f\r]*$/;
 
-/** Java accepts `=`, `:` or a blank after the key. Every setting has a `_`, which tells it from a stray sentence. */
+/**
+ * Matches a line of a Java properties file, where `=`, `:` or a blank follows the key. Without `=`, the key must
+ * contain `_`, as every setting does, so that a stray sentence does not match.
+ */
 const PROPERTY = /^(?:([A-Za-z_][\w.]*)[ \t\f]*=|([a-z][a-z0-9]*_\w*)(?:[ \t\f]*:|[ \t\f]))[ \t\f]*(.*?)[ \t\f]*$/;
 
 const assignments = (text: string): Setting[] =>

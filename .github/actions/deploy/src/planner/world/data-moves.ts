@@ -54,7 +54,10 @@ export function mountedDataCopies(
   );
 }
 
-/** Whether the BE has so much left to copy that it must keep running meanwhile. An FE's metadata is always small. */
+/**
+ * Whether most of the BE's data has yet to be copied to a new folder, which is done while the BE still runs. False for
+ * an FE, whose metadata is always small.
+ */
 export const needsBulkCopy = ({ service, machine }: Pick<ClusterNode, 'service' | 'machine'>): boolean =>
   service.kind === 'be' &&
   machine !== null &&

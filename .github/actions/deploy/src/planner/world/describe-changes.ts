@@ -9,7 +9,7 @@ import { nodeKey } from './world.ts';
 /** Whether the file has lines `key = value`. */
 export const isKeyValueFile = (path: string): boolean => /\.(conf|env)$/.test(path);
 
-/** Longer values, such as JVM options, would hide the other changes. */
+/** A change whose values have more characters than this, such as JVM options, is shown without its values. */
 const LONGEST = 60;
 
 const SHOWN = 3;
@@ -59,8 +59,8 @@ type ReadDefinitionFile = (address: string, path: string) => string | undefined;
 type Keys = Readonly<Record<string, unknown>>;
 
 /**
- * Names the values from cluster.yaml that differ in the containers of nodes, by node key: `FLAG true → True`. Nodes are
- * missing where none differs, or where the old definition is unknown.
+ * Describes the changed values in each node's container definition, such as `FLAG true → True`, by `address/service`.
+ * Leaves out nodes without a change, and nodes whose old definition is unknown.
  */
 export function describeContainerDefinitionChanges(
   hosts: readonly CompiledHost[],
@@ -90,7 +90,7 @@ export function describeContainerDefinitionChanges(
 
 const keysOf = (value: unknown): Keys => (typeof value === 'object' && value !== null ? (value as Keys) : {});
 
-/** The file on the machine may be damaged. Its services are then unknown. */
+/** Returns the `services` mapping of a Compose file; {} if the file is damaged and cannot be parsed. */
 function servicesIn(compose: string): Keys {
   try {
     const document = parseDocument(compose);
@@ -100,10 +100,13 @@ function servicesIn(compose: string): Keys {
   }
 }
 
-/** Leaves out the image and the memory limit, because a plan describes those separately. */
+/**
+ * Returns a Compose service's variables, user, CPU settings and ulimits, by name. Leaves out the image and the memory
+ * limit, because a plan describes those separately.
+ */
 function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, string> {
   const { environment, ulimits, command, cpuset, cpu_quota, 'x-memory-nodes': memory_nodes } = service;
-  // A definition saved on a machine has the format of `docker compose config`, where this is a mapping.
+  // `environment` is a list in a compiled file, but a mapping in one that `docker compose config` saved on a machine.
   const variables = Array.isArray(environment)
     ? environment.map(line => String(line).split(/=(.*)/s))
     : Object.entries(keysOf(environment));

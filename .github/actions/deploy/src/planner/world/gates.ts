@@ -34,7 +34,7 @@ type Check<Fields> = (v: ClusterView, gate: Fields) => string | null;
 /** Returns its argument. It only lets the type checker infer the fields of each kind of gate. */
 const gate = <Fields>(check: Check<Fields>) => check;
 
-/** Conditions that must hold in the live cluster right before a step. */
+/** The safety checks ("gates") that a step can require. They must pass in the live cluster right before the step. */
 const gates = {
   /** No cluster exists: every machine answered, and none has a trace of an FE or a BE. */
   'nothing-founded': gate<{ readonly founder: string }>(whyFoundingIsForbidden),
@@ -49,7 +49,10 @@ const gates = {
   }),
   /** The replicas and location labels allow these BEs to be down together. */
   'replicas-without': gate<Nodes>(replicasWithout),
-  /** Like `replicas-without`, for BEs that have lost data. It ignores unhealthy tablets, which these BEs cause. */
+  /**
+   * The other BEs can replace these BEs, which have lost data. Unlike `replicas-without`, this check ignores unhealthy
+   * tablets, because the lost data causes them.
+   */
   'others-stand-in': gate<Nodes>(othersStandIn),
   /** Enough other compute nodes are up for the queries. */
   'compute-without': gate<Nodes>(computeWithout),
@@ -75,7 +78,7 @@ const gates = {
       ? null
       : `${key} is registered, or no leader answers`,
   ),
-  /** A dead BE's machine now has this node's address, and still has the BE's data. */
+  /** This BE has moved: it is dead at its registered address, and its data is on the machine with the new address. */
   'came-here': gate<OneNode>((v, { node: key }) =>
     movedBackends(v).some(({ node }) => node.key === key) ? null : `${key} is alive at its old address, or has no data`,
   ),
@@ -86,8 +89,8 @@ const gates = {
   /** The BE is dead and holds no tablet, all tablets are healthy, and enough other BEs are up for every replica. */
   'replaced-elsewhere': gate<OneNode>(replacedElsewhere),
   /**
-   * The BE can do without the lost disks: each of its tablets has enough healthy replicas on other BEs, and these are
-   * up. If cluster.yaml says that the data is lost, it waits only for BEs that this run can start.
+   * The BE may give up its lost disks: each of its tablets has enough healthy replicas on other BEs, and those are up.
+   * With `disks_lost: true` in cluster.yaml, it suffices that the other BEs that this run can start are up.
    */
   'disks-spared': gate<OneNode>(disksSpared),
   /** The other followers that have their metadata and are up are a majority of all. */
@@ -109,8 +112,8 @@ export const whyAnyGateFails = (all: readonly SafetyGate[], v: ClusterView): str
   all.map(one => whyGateFails(one, v)).find(reason => reason !== null) ?? null;
 
 /**
- * A second cluster looks healthy and takes over the machines of the first one (seen on a real FE). So any trace of an
- * earlier cluster forbids founding, and so does any machine that does not answer.
+ * Returns why no new cluster may be created: a machine has traces of an earlier one, or does not answer; else null. A
+ * second cluster would look healthy, and take over the machines of the first (seen on a real FE).
  */
 function whyFoundingIsForbidden(v: ClusterView, { founder }: { readonly founder: string }): string | null {
   for (const host of v.desired.hosts) {
@@ -261,7 +264,7 @@ function frontendGone(v: ClusterView, { node: key }: OneNode): string | null {
     : `${left} of the other ${others.length} followers are up, but a majority needs ${needed}`;
 }
 
-/** BEs that can take tablets, without the given ones. */
+/** Returns the BEs that are up and not draining, except those with one of these `address/service` keys. */
 export const backendsAcceptingTablets = (v: ClusterView, keys: readonly string[]): BeNode[] =>
   v.backends.filter(
     node =>
@@ -292,7 +295,7 @@ const gigabytes = (bytes: number): string => `${(bytes / 1024 ** 3).toFixed(1)} 
 /** Returns how much data the BE has; null if its row does not show that. */
 export const backendDataBytes = ({ raw }: BackendRow): number | null => parseShownBytes(raw['DataUsedCapacity'] ?? '');
 
-/** Total bytes in that column; null if a row does not show them. */
+/** Adds up a size column of SHOW BACKENDS for these BEs, in bytes; null if one of them lacks the value. */
 function sum(nodes: readonly BeNode[], column: string): number | null {
   const sizes = nodes.map(({ row }) => parseShownBytes(row?.raw[column] ?? ''));
   return sizes.reduce<number | null>((all, size) => (all === null || size === null ? null : all + size), 0);

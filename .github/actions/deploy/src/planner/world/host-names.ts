@@ -41,7 +41,7 @@ export function withDeclaredAddresses(rows: ClusterRows, hosts: readonly Compile
     const [one, ...more] = found;
     return one === undefined || more.length > 0 ? row : { ...row, host: one.host.address, registered };
   });
-  // Two rows that lead to one machine are a mistake that a person has to see.
+  // If two rows now have the same address and port, return the original rows, so that a person sees the duplicate.
   const owners = backends.map(memberEndpoint);
   return new Set(owners).size === owners.length ? { ...rows, backends } : rows;
 }
@@ -60,8 +60,8 @@ export function withRegisteredAddress<S extends { readonly kind: string; readonl
 }
 
 /**
- * A row with a host name where cluster.yaml has an address. StarRocks' documentation of host names lets people rename
- * the nodes of a running cluster.
+ * A node that StarRocks has registered under a host name, while cluster.yaml declares it by address. StarRocks'
+ * documentation tells people how to rename the nodes of a running cluster in this way.
  */
 export interface RenamedMember {
   readonly row: FrontendRow | BackendRow;
@@ -105,7 +105,7 @@ export const renamedMembers = memoize((v: ClusterView): readonly RenamedMember[]
   });
 });
 
-/** Two different addresses can mean the same machine only where host names are in use. */
+/** Whether the row or cluster.yaml uses host names. Only then can two different addresses mean the same machine. */
 const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | BackendRow): boolean =>
   isNameAddress(host) || isNameAddress(desired.master_host);
 
@@ -115,11 +115,14 @@ type Claim = Pick<RenamedMember, 'row' | 'nodes'>;
 export const machineAddressOfMember = ({ row, nodes: [first, ...more] }: Claim): string =>
   first === undefined || more.length > 0 ? row.host : first.host.address;
 
-/** The leader may not reach a node by its name, though it runs. */
+/**
+ * Whether the node is alive or answers directly. A running node looks dead if the leader cannot reach it by its name.
+ */
 const mayBeRunning = ({ row, nodes }: Claim): boolean => row.alive || nodes.some(node => node.answers === true);
 
 /**
- * Compares the IPs where the name resolves, as it does on the leader's machine. Otherwise judges by the node's machine.
+ * Whether the row may belong to this node. Compares their IPs if the row's name resolves on the leader's machine.
+ * Otherwise checks that the node's machine has a container, and no data of another cluster.
  */
 function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | BackendRow): boolean {
   if (node.row !== null) return false;
@@ -134,8 +137,8 @@ function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | Ba
 const formOf = ({ host }: FrontendRow | BackendRow): string => (isNameAddress(host) ? 'a name' : 'an address');
 
 /**
- * StarRocks renames neither compute nodes, observers nor BEs of a cluster on object storage: these hold no data of
- * their own.
+ * Whether StarRocks can change the address of this node. It cannot for compute nodes, observers, or the BEs of a
+ * cluster on object storage. These hold no data of their own.
  */
 const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
   'edit_log_port' in row ? row.role !== 'OBSERVER' : row.computes !== true && desired.shared_data === undefined;

@@ -117,7 +117,7 @@ export const liveSettingValue = (
     ? null
     : shownAs(node, name, written, release);
 
-/** SQL and conf files read these in the same way: no quotes, variables or escapes, and no blanks around them. */
+/** Matches values that mean the same in SQL and in a conf file: no quotes, variables, escapes or surrounding blanks. */
 const PLAIN = /^[\w.,:;/@%+=~*()-]+( [\w.,:;/@%+=~*()-]+)*$/;
 const FORMS = { truth: /^(true|false)$/, whole: /^(0|-?[1-9]\d*)$/, number: /^-?(0|[1-9]\d*)(\.\d+)?$/, memory: PLAIN };
 
@@ -135,7 +135,10 @@ function shownAs(node: FeOrBe, name: string, written: string | undefined, releas
   return PLAIN.test(shown) && (kind === undefined || FORMS[kind].test(shown)) ? shown : null;
 }
 
-/** Returns `text` with the lines of these settings taken from `old`. In both, the lines come from cluster.yaml. */
+/**
+ * Returns the conf file `text` with the named settings put back to their lines in `old`. In both files, these settings
+ * must be lines from cluster.yaml.
+ */
 function withOld(text: string, old: string, names: ReadonlySet<string>): string {
   const isOne = (line: string): boolean => names.has(/^\s*([\w.]+)\s*=/.exec(line)?.[1] ?? '');
   const [above = '', below = ''] = text.split(`\n${USER_LINES_HEADING}\n`);
@@ -164,7 +167,7 @@ const lineOf = (service: Service): RegExp => new RegExp(`^${variableOf(service)}
 export const memoryLimitInEnv = (env: string | undefined, service: Service): number =>
   Number(lineOf(service).exec(env ?? '')?.[1] ?? 0);
 
-/** The line of a node's env file that says how much memory its process takes. */
+/** Returns the line of a node's env file that sets the FE's heap or the BE's memory limit. */
 const shareIn = (env: string | undefined): string | undefined =>
   /^(?:FE_HEAP_MIB|BE_MEM_LIMIT)=.*$/m.exec(env ?? '')?.[0];
 

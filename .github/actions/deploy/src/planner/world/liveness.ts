@@ -8,7 +8,10 @@ interface Beat {
   readonly last_heartbeat: string | null;
 }
 
-/** The leader sends a heartbeat every 5 s and marks a node dead after about 20 s: two missed ones and a margin. */
+/**
+ * A node whose last heartbeat is this much older than the newest has missed two. The leader sends one every 5 s, and
+ * marks a node dead only after about 20 s.
+ */
 const MISSED_HEARTBEATS_MS = 12_000;
 
 /**
@@ -60,8 +63,8 @@ export const isRestartUnreported = (started: string, shown: string | null): bool
   shown !== null && Date.parse(started) - parseStarRocksTime(shown) > 1000;
 
 /**
- * Parses a row's time into milliseconds. Returns NaN for NULL and for the model's time `now`, so that they never
- * compare as older.
+ * Parses a UTC time from a SHOW statement into milliseconds. Returns NaN for NULL and for `now`, the time in simulated
+ * rows, so that these never compare as older.
  */
 export const parseStarRocksTime = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);
 

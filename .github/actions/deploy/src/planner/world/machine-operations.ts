@@ -20,9 +20,7 @@ import {
 
 /** One kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
 interface MachineOperationKind<Fields> {
-  /**
-   * A phrase such as `starting`, for "in the middle of …" and "… failed on". The service's name, if any, follows it.
-   */
+  /** Names the operation in error messages, such as `starting` in "in the middle of starting starrocks-be". */
   readonly text: string;
   /** Returns the machine after the operation. */
   readonly after: (machine: ObservedMachine, operation: Fields & OnHost, desired: ClusterJson) => ObservedMachine;
@@ -34,7 +32,7 @@ interface MachineOperationKind<Fields> {
   ) => readonly ObservedMachine[];
   /** The operation stops its service (copyMetadata: the FE), even if only for a moment. */
   readonly stops?: true;
-  /** Returns the gate that must hold right before the operation, in whichever step it occurs. */
+  /** Returns the safety check that must pass right before the operation, in any step that contains it. */
   readonly gate?: (operation: Fields & OnHost) => SafetyGate;
   /** Absent if the operation may be repeated, because it checks the machine before it acts. */
   readonly repeatable?: false;
@@ -49,7 +47,9 @@ interface OnService {
 }
 
 interface OnContainer extends OnService {
-  /** Digest of the container that the plan saw. The host refuses any other one. */
+  /**
+   * Digest of the container that was observed for the plan. The operation fails if the machine has another one by then.
+   */
   readonly expects: string;
 }
 
@@ -59,7 +59,7 @@ interface OnProcess extends OnContainer {
 }
 
 interface Stops {
-  /** An FE finishes its queries before it stops. If it does not, it is stopped all the same. */
+  /** Lets an FE finish its running queries before it stops. An FE that fails to do so is stopped anyway. */
   readonly graceful?: true;
 }
 
@@ -67,8 +67,8 @@ interface Stops {
 const kind = <Fields = unknown>(one: MachineOperationKind<Fields>) => one;
 
 /**
- * Everything that a run can do to a machine. None of it deletes a data or metadata folder. `remote/machine/` has the
- * arguments of each kind, and in files.sh or containers.sh a function that carries it out.
+ * Defines every operation that a run can do on a machine, and simulates its effect. None deletes a data or metadata
+ * folder. `remote/machine/` builds the arguments of each one, and files.sh or containers.sh there carries it out.
  */
 export const machineOperations = {
   /** Upload the host's compiled folder beside the running files. No file moves into place yet. */
@@ -112,7 +112,7 @@ export const machineOperations = {
         service !== undefined && old !== undefined && undeclaredStorageFolders(service, old).length > 0;
       const before = leavesDisk ? [withStoppedContainer(machine, name)] : [];
       const moved = withFiles(before[0] ?? machine, operation, desired);
-      // A graceful exit comes last, because the FE serves until everything else is in place.
+      // With a graceful exit, the FE stops only after the files have moved, so that it serves clients until then.
       return [
         ...before,
         moved,
@@ -212,22 +212,22 @@ export const machineOperations = {
     between: (machine, operation, desired) => [withFiles(machine, operation, desired)],
   }),
   /**
-   * Record which settings of the running process are about to change. If no `settle` follows, a later run sets them
-   * again, to the values that cluster.yaml has then.
+   * Record on the machine which settings of the running node are about to change. If the run dies before the `settle`
+   * operation confirms them, a later run sets them again from cluster.yaml.
    */
   announce: kind<OnProcess & { readonly settings: readonly string[] }>({
     text: 'noting the changing settings of',
     after: (machine, { service, settings }) => withContainer(machine, service, { changing: settings }),
   }),
   /**
-   * Move a conf file into place whose settings the running process has taken over, and record what the container now
-   * has. The host refuses if the process has started since it was observed.
+   * Finish a live change of settings: install the new conf file, and record the container's new digest. Fails if the
+   * node has restarted since it was observed.
    */
   settle: kind<OnProcess & { readonly digest: string; readonly path: string }>({
     text: 'saving the new settings of',
     after: (machine, operation, desired) => {
       const { service, expects, digest, path } = operation;
-      // .env names the digest, and the machine keeps the old one there: see containers.sh.
+      // .env contains the digest, so it is replaced too. The machine keeps the old digest there: see containers.sh.
       const moved = expects === digest ? machine : withPaths(machine, operation, desired, [path, '.env']);
       return withContainer(moved, service, { digest, changing: [] });
     },
@@ -240,8 +240,8 @@ export const machineOperations = {
     after: (machine, { service, digest }) => withContainer(machine, service, { declines: digest }),
   }),
   /**
-   * Give the running container another memory limit, in bytes, and record that it counts for this digest. If its
-   * processes do not fit, or Docker refuses, record that it needs a restart instead.
+   * Change the running container's memory limit to `bytes`, and record that the container now matches `digest`. If its
+   * processes use more than that, or Docker refuses, record instead that the container needs a restart.
    */
   limitMemory: kind<OnContainer & { readonly digest: string; readonly bytes: number }>({
     text: 'changing the memory limit of',
@@ -302,7 +302,8 @@ export const machineOperations = {
     between: (machine, { folders, tablets }) => [withCopies(machine, folders, 'begun', tablets)],
   }),
   /**
-   * Stop the node, copy what is missing in the new folders, and compare all. If that fails, the node runs on as it was.
+   * Stop the node, copy its remaining data to the new folders, and compare the copy with the original. If that fails,
+   * the node goes on with the old folders.
    */
   moveData: kind<OnService & { readonly expects: string | null; readonly folders: readonly DataMove[] } & Stops>({
     text: 'moving the data of',
@@ -388,7 +389,7 @@ function withPaths(
   return { ...machine, files: { ...machine.files, ...sums(moved) } };
 }
 
-/** Without `tablets`, a copy keeps the tablet count that an earlier operation has saved. */
+/** Returns the machine with a copy in this state for each folder. Without `tablets`, a copy keeps its earlier count. */
 function withCopies(
   machine: ObservedMachine,
   folders: readonly DataMove[],

@@ -1,6 +1,6 @@
 /**
- * Returns `make` with a cache per object. A plan for hundreds of machines asks the same questions in every wave, and
- * most answers stay the same. Neither the object nor the result may ever change.
+ * Caches the result of `make` for each argument object, because planning for hundreds of machines repeats the same
+ * computations. Neither the argument nor the result may be mutated afterwards.
  */
 export function memoize<K extends object, V>(make: (of: K) => V): (of: K) => V {
   const made = new WeakMap<K, V>();

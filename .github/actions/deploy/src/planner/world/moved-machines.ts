@@ -16,15 +16,16 @@ import { backendPlacementOf, nodeServicesOf, placementsOf } from './placement.ts
 import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, machineAt, type World } from './world.ts';
 
 /**
- * Returns the address that a machine had when this service last started there, by its env file; null if that is the
- * declared one. A deploy replaces the file when it starts the service at the new address.
+ * Returns the address in the service's env file on the machine, which is the address at its last start; null if that is
+ * the declared one. A deploy replaces the file when it starts the service at the new address.
  */
 export function formerAddress({
   machine,
   service,
   host,
 }: Pick<ClusterNode, 'machine' | 'service' | 'host'>): string | null {
-  // StarRocks' metadata recovery gives an FE a name with the address at which it runs (NodeMgr.isFeNodeNameValid).
+  // An FE whose name has the declared address has not moved, or was recovered there: StarRocks' metadata recovery names
+  // an FE after its current address (NodeMgr.isFeNodeNameValid).
   if (service.kind === 'fe' && machine?.fe.name?.startsWith(`${host.address}_`) === true) return null;
   const path = `${service.name}.env`;
   if (host.files.some(file => file.path === path && file.sha256 === machine?.files[path])) return null;
@@ -41,11 +42,11 @@ export const hasNewAddress = (hosts: readonly CompiledHost[], world: Pick<World,
 
 export interface MovedNode {
   readonly node: FeNode | BeNode;
-  /** Its row, by the address that its machine had. */
+  /** The node's row in SHOW FRONTENDS or SHOW BACKENDS, which still has the machine's old address. */
   readonly row: FrontendRow | BackendRow;
 }
 
-/** Nodes that are registered by another address, which their machine had before. */
+/** Returns the nodes that StarRocks still knows under the old address of their machine. */
 export const movedNodes = memoize((v: ClusterView): readonly MovedNode[] => {
   const { frontends, backends } = v.rows ?? { frontends: [], backends: [] };
   return [...v.frontends, ...v.backends].flatMap((node): MovedNode[] => {
@@ -74,7 +75,7 @@ export interface MovedBackend {
   readonly from: string;
 }
 
-/** BEs that keep their tablets if StarRocks learns their new address. */
+/** Returns the BEs whose machine has a new address that StarRocks must be given, so that they keep their tablets. */
 export const movedBackends = memoize((v: ClusterView): readonly MovedBackend[] => {
   const found = movedNodes(v).flatMap(({ node, row }) =>
     !isFrontend(node) && isSelectedAndReachable(node) && hasTabletsToKeep(v, node) && !hasRecentHeartbeat(v, row)
@@ -101,8 +102,8 @@ const at = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
   rows?.backends.filter(row => row.host === host && row.computes !== true) ?? [];
 
 /**
- * Returns the rows of dead BEs on unreached machines that may belong to this node. Only for a node that has data of
- * this cluster but no row, and whose files do not show its former address.
+ * Returns the SHOW BACKENDS rows that may be this BE under an old address: dead BEs on machines that were not reached.
+ * Returns [] unless the BE has data of this cluster, is not registered, and has no old address in its files.
  */
 export function possibleFormerRegistrations(v: ClusterView, node: BeNode): readonly BackendRow[] {
   const data = node.machine?.be[node.service.name];

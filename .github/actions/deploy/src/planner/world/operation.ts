@@ -10,9 +10,7 @@ import { withoutEndedProcesses } from './setting-drift.ts';
 import { type BlacklistStatement, type SqlStatement, statementKind } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 
-/**
- * Everything that a run can do. Two tables have one entry for each kind: machine-operations.ts and sql-operations.ts.
- */
+/** One action of a run: an operation on a machine (machine-operations.ts), or an SQL statement (sql-operations.ts). */
 export type Operation = MachineOperation | { readonly kind: 'sql'; readonly statement: SqlStatement };
 
 /** Statements that name a node, and nothing else. */
@@ -35,7 +33,7 @@ export function operationText(operation: Operation): string {
   return `${text} ${'service' in about ? about.service : 'port' in about ? about.host : ''}`.trimEnd();
 }
 
-/** Returns the gates that must hold right before these operations, in whichever step they occur. */
+/** Returns the safety checks that must pass right before these operations, in any step that contains them. */
 export const gatesOfOperations = (operations: readonly Operation[]): readonly SafetyGate[] =>
   operations.flatMap(operation => {
     const gate = operation.kind === 'sql' ? undefined : machineOperationKind(operation).gate?.(operation);
@@ -93,11 +91,11 @@ export function afterOperations(
   return worldAfterHeartbeats(desired, at);
 }
 
-/** The worlds that an operation can leave behind. */
+/** The states in which an operation can leave the machines and the cluster. */
 export interface OperationOutcomes {
-  /** After the operation, whether or not its answer arrived. */
+  /** The state after the operation has completed, whether or not the run got its answer. */
   readonly done: World;
-  /** After an operation whose connection broke; the first is the world before it. */
+  /** The possible states if the connection breaks during the operation. The first is the state before the operation. */
   readonly cutOff: readonly World[];
 }
 
@@ -125,7 +123,7 @@ export function operationOutcomes(operation: Operation, desired: ClusterJson, wo
  */
 export function rememberOperation(memory: MutableRunMemory, operation: Operation, world: World): void {
   const { rebooting = [] } = memory;
-  // Rows of the model have no older start time to compare with.
+  // Mark the node as started by this run. Simulated rows have no real start time, so none is saved for comparison.
   if (operation.kind === 'restart') memory.started[nodeKey(operation.host, operation.service)] = { start_time: null };
   if (operation.kind === 'planReboot' || operation.kind === 'endReboot') memory.rebooting = rebooting;
   if (operation.kind === 'runCommand') memory.rebooting = [...rebooting, operation.host];

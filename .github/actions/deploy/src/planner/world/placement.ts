@@ -28,10 +28,10 @@ export type ByHost<T> = ReadonlyMap<string, readonly T[]>;
 export const nodeServicesOf = ({ fe, be }: CompiledHost): readonly (FeService | BeService)[] =>
   fe === null ? be : [fe, ...be];
 
-/** Whether the host has no FE and no BE. It may still run tools, which the cluster does not need. */
+/** Whether the host has no FE and no BE. It may still run a proxy or monitoring. */
 export const hasNoNodes = (host: CompiledHost): boolean => nodeServicesOf(host).length === 0;
 
-/** Returns the nodes of a host and its tools. */
+/** Returns the host's FE and BEs, followed by its proxy and monitoring services. */
 export const allServicesOf = (host: CompiledHost): readonly (FeService | BeService | ToolService)[] => [
   ...nodeServicesOf(host),
   ...(host.tools ?? []),
@@ -41,7 +41,7 @@ const TOOLS: ReadonlySet<string> = new Set(toolKinds.map(toolServiceName));
 
 export const isTool = (service: string): service is ToolName => TOOLS.has(service);
 
-/** Whether clients reach the cluster through this service. All other tools monitor the cluster. */
+/** Whether the service is HAProxy or keepalived, through which clients reach the cluster. */
 export const isProxy = (service: string): boolean => service === 'starrocks-haproxy' || service === KEEPALIVED;
 
 export const KEEPALIVED = toolServiceName('keepalived');
@@ -71,7 +71,7 @@ export function declaredEndpoint(node: Pick<Placement, 'host' | 'service'>): str
   return hostPort(host, port);
 }
 
-/** Returns the name, the declared number and the number in the row for each port of a BE but its heartbeat port. */
+/** Returns [name, declared port, port in SHOW BACKENDS] for a BE's be_port, be_http_port and brpc_port. */
 export const declaredAndReportedPorts = ({ ports }: BeService, row: BackendRow) =>
   [
     ['be_port', ports.be_port, row.be_port],

@@ -54,14 +54,16 @@ const rowsOf = ({ cluster }: World): ReadonlyMap<string, string> =>
       : [],
   );
 
-/** A leader counts as a follower, because an election can happen at any time. */
+/**
+ * Returns an FE's role and release as text. A leader is shown as a follower, because an election can happen any time.
+ */
 const describeFrontendRow = ({ role, version }: FrontendRow): string =>
   listed([role === 'OBSERVER' ? 'observer' : 'follower', release(version)]);
 
 const describeBackendRow = ({ version, location, system_decommissioned }: BackendRow): string =>
   listed(['backend', release(version), location, system_decommissioned ? 'drained' : null]);
 
-/** A row's version also has the commit of the build, which the plan does not know. */
+/** Strips the build's commit from the version that StarRocks shows, because a plan knows only the release. */
 const release = (version: string | null): string | null => (version === null ? null : releaseWithoutBuild(version));
 
 const listed = (parts: readonly (string | null)[]): string =>

@@ -22,7 +22,7 @@ export function withoutDrift(world: World, key: string, names: readonly string[]
   return { ...world, setting_drift: { ...world.setting_drift, [key]: left } };
 }
 
-/** Forgets the values of the nodes whose process has ended: the next one has those of its conf file. */
+/** Forgets the setting drift of nodes that have stopped, because a node starts with the values of its conf file. */
 export function withoutEndedProcesses(world: World, hasEnded: (key: string) => boolean): World {
   const all = Object.entries(world.setting_drift ?? {});
   const left = all.filter(([key]) => !hasEnded(key));
@@ -35,16 +35,16 @@ export function hasProcessEndedBetween(before: World['hosts'], after: World['hos
   return is?.state !== 'running' || is.started_at !== was?.started_at;
 }
 
-/** One running value that some FEs, or some BEs, have in common. */
+/** A setting that has drifted to the same value on several FEs, or on several BEs. */
 export interface DriftGroup extends SettingDrift {
   readonly nodes: readonly ClusterNode[];
-  /** `the FE on 10.0.0.1`, `30 BEs (10.0.0.1, 10.0.0.2, 10.0.0.3 and 27 more)` */
+  /** Names the nodes for a message: `the FE on 10.0.0.1`, or `30 BEs (10.0.0.1, 10.0.0.2, 10.0.0.3 and 27 more)`. */
   readonly where: string;
   /** One sentence with the line of cluster.yaml that would keep the value. */
   readonly toKeep: string;
 }
 
-/** Returns each running value once, with all nodes that have it. */
+/** Groups the nodes by drifted setting and value. Includes only the drift for which `counts` returns true. */
 export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: ClusterNode) => boolean): DriftGroup[] {
   const all = [...v.frontends, ...v.backends].flatMap(node =>
     driftOf(v.world, node.key).flatMap(drift => (counts(drift, node) ? [{ node, drift }] : [])),
@@ -59,24 +59,24 @@ export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: C
   });
 }
 
-/** @param nodes all FEs, or all BEs */
+/** Names nodes for a message, such as `2 BEs (10.0.0.1, 10.0.0.2)`. The nodes must be all FEs or all BEs. */
 export function describeNodes(nodes: readonly ClusterNode[]): string {
   const kind = nodes[0]?.service.kind.toUpperCase() ?? '';
   const hosts = abbreviateList([...new Set(nodes.map(({ host }) => host.address))], 3);
   return nodes.length === 1 ? `the ${kind} on ${hosts}` : `${plural(nodes.length, kind)} (${hosts})`;
 }
 
-/** A setting that a node takes while it runs, as the node shows it. */
+/** A setting that can change at runtime, with the value that the running node reports. */
 export interface RunningSetting {
   readonly name: string;
   /** Older names, which a conf file may use. */
   readonly aliases: readonly string[];
   readonly value: string;
-  /** Only a BE shows it. */
+  /** The setting's default value. Only BEs report it. */
   readonly byDefault?: string;
 }
 
-/** By node key. */
+/** The runtime settings that each node reports, by `address/service`. */
 export type RunningSettings = Readonly<Record<string, Known<readonly RunningSetting[]>>>;
 
 interface ConfTexts {
@@ -87,7 +87,7 @@ interface ConfTexts {
 const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader): string =>
   texts(host.address, confPath(host, service.name)) ?? '';
 
-/** Returns the names in the conf files of all BEs. */
+/** Returns the names of the settings in the compiled conf files of all BEs. */
 export const declaredBeSettings = (desired: ClusterJson, world: World, { wanted }: ConfTexts): string[] => {
   const texts = new Set(readOnlyView(desired, world).backends.map(node => confOf(node, wanted)));
   return [...new Set([...texts].flatMap(text => [...parseCompiledConf(text, {}).keys()]))];
@@ -140,10 +140,12 @@ function comparer(
     const byDefault =
       shownDefault ?? (isMutableSetting(kind, name, release) ? settingDefault(kind, name, release) : null);
     const expected = line ?? (SELF_ADJUSTED_SETTINGS[kind].has(name) ? null : byDefault);
-    // The node fills in variables, and some releases show asterisks for a secret.
+    // Skip values that cannot be compared: the node expands `${…}` itself, and some releases mask secrets with
+    // asterisks.
     if (expected === null || expected.includes('${') || /^\*+$/.test(value) || matchesShownValue(value, expected))
       return [];
-    // A line of the compiler itself waits for the next restart: an adopted or older container has not read it.
+    // A line that the compiler adds, not the user, is no drift while the node has the default: an adopted or older
+    // container reads that line at its next restart.
     if (lineIn(ofClusterYaml) === undefined && byDefault !== null && matchesShownValue(value, byDefault)) return [];
     const live = line === undefined ? null : liveSettingValue(kind, name, line, release);
     return [

@@ -24,7 +24,7 @@ import {
 
 /** One kind of statement. `Fields` are its properties besides `kind`. */
 interface StatementKind<Fields> {
-  /** A phrase such as `adding the BE`, for "in the middle of …". The node's address, if any, follows it. */
+  /** Names the statement in error messages, such as `adding the BE` in "in the middle of adding the BE 10.0.0.3". */
   readonly text: string;
   /** Returns the world after the statement. Called only while the cluster has a leader. */
   readonly after: (world: World, statement: Fields, desired: ClusterJson) => World;
@@ -67,21 +67,24 @@ const sqlOperations = {
     after: (world, { host, port }) => withBackend(world, newBackendRow(host, port, 'cn')),
   }),
   /**
-   * The FE must be stopped first: a dropped FE that still runs answers from old metadata (seen on a real FE). The only
-   * exception is one of two followers, which stops right after its drop.
+   * Drops a follower, which must be stopped first: a dropped FE that still runs answers from old metadata (seen on a
+   * real FE). Only in a cluster of two followers is the FE dropped first, and stopped right afterwards.
    */
   dropFollower: kind<AboutNode>({ text: 'dropping the follower', after: withoutFrontend }),
   dropObserver: kind<AboutNode>({ text: 'dropping the observer', after: withoutFrontend }),
-  /** The BE must hold no tablets. */
+  /** Drops a BE, which must hold no tablets. */
   dropBackend: kind<AboutNode>({ text: 'dropping the BE', after: withoutBackend }),
-  /** A compute node holds no tablets, so it needs no drain. */
+  /** Drops a compute node. It holds no tablets, so it needs no drain first. */
   dropComputeNode: kind<AboutNode>({ text: 'dropping the compute node', after: withoutBackend }),
   /** The tablets move to the other BEs. A separate `dropBackend` removes the row when none is left. */
   decommissionBackend: kind<AboutNode>({
     text: 'draining the BE',
     after: (world, node) => updateBackendRow(world, node, { system_decommissioned: true }),
   }),
-  /** The machine of the BE has another address. The BE keeps its id and its tablets, and works once it starts there. */
+  /**
+   * Changes the address under which a BE is registered. It keeps its id and its tablets, and works once it starts
+   * there.
+   */
   moveBackend: kind<AboutNode & { readonly to: string }>({
     text: 'telling the new address of the BE',
     after: movedBackend,
@@ -95,18 +98,20 @@ const sqlOperations = {
   }),
   addToBlacklist: blacklistChange('blacklisting the BE', id => ({ id, automatic: false })),
   removeFromBlacklist: blacklistChange('ending the blacklisting of the BE', () => null),
-  /** Waits for the loads that run now, for a limited time. They go on using the BEs that they began with. */
+  /** Waits a limited time for the running loads to end, because a load keeps using the BEs that it began with. */
   awaitLoads: kind({ text: 'waiting for running loads', after: world => world }),
-  /** The leader hands over to this follower, and its process goes on. If this fails, the cluster elects one later. */
+  /**
+   * Makes this follower the leader, while the old leader keeps running. If that fails, the cluster elects one later.
+   */
   transferLeader: kind<AboutNode>({
     text: 'handing leadership over to',
     after: (world, { host }) => withNewLeader(world, host),
   }),
-  /** Changes all running FEs. An FE that starts later has the values of its fe.conf. */
+  /** Sets the tablet balancing settings on all running FEs. An FE that starts later has the values of its fe.conf. */
   setSwitches: kind<{ readonly switches: UpgradeSettings }>({
     text: 'changing tablet balancing',
     after: (world, { switches }) => withSwitches(world, Object.keys(world.switches), switches),
-    // It changes each FE separately: if one FE is down, it fails, but the others have changed (seen).
+    // The statement changes one FE after another. If one is down, it fails with the others changed (seen on real FEs).
     between: (world, { switches }) => {
       const addresses = Object.keys(world.switches);
       return addresses.slice(1).map((_, at) => withSwitches(world, addresses.slice(0, at + 1), switches));
@@ -142,7 +147,10 @@ export type BlacklistStatement = Extract<SqlStatement, OnBlacklists>;
 export const statementKind = (statement: SqlStatement): StatementKind<SqlStatement> =>
   kinds[statement.kind] as StatementKind<SqlStatement>;
 
-/** Each FE changes its own list, so a broken connection can leave some of them changed. */
+/**
+ * Defines a statement that adds a BE to the FEs' blacklists, or removes it. Each FE changes its own list, so a broken
+ * connection can leave only some of the lists changed.
+ */
 function blacklistChange(text: string, entry: (id: string) => BlacklistEntry | null): StatementKind<OnBlacklists> {
   const changed = (world: World, node: AboutNode, frontends: readonly string[]): World => {
     const row = world.cluster.known ? world.cluster.value.backends.find(one => isBackendAt(one, node)) : undefined;

@@ -5,7 +5,7 @@ import type { SafetyGate } from './gates.ts';
 import { type Operation, serviceStoppedBy } from './operation.ts';
 import { nodeKey } from './world.ts';
 
-/** The kinds of steps, as people see and approve them. */
+/** The title of each kind of step, as plans show it for approval. HOST and SERVICE are placeholders. */
 const TITLES = {
   prepare: 'prepare HOST',
   found: 'found the cluster on HOST',
@@ -48,7 +48,7 @@ export type StepAction = keyof typeof TITLES;
 /** Actions that stop a running node and start it again. The node may fail to come back. */
 export const RESTART_ACTIONS: ReadonlySet<StepAction> = new Set(['restart', 'move', 'upgrade', 'downgrade']);
 
-/** One task on one machine or in the cluster. Its operations run in order; the steps of a wave run together. */
+/** One task on one machine or in the cluster. Its operations run in order. Steps that run in parallel form a wave. */
 export interface Step {
   readonly action: StepAction;
   readonly host: string | null;
@@ -56,7 +56,7 @@ export interface Step {
   /** Why the step is needed, as one clause. */
   readonly reason: string;
   readonly operations: readonly Operation[];
-  /** Checked again in the live cluster right before the step. */
+  /** Safety checks that must pass in the live cluster right before the step starts. */
   readonly gates: readonly SafetyGate[];
   /** Names what is unavailable during the step, or null. A step with an outage runs only with `allow_outage: true`. */
   readonly outage: string | null;
@@ -85,17 +85,21 @@ export type PlannerDecision =
     }
   | {
       readonly kind: 'wait';
-      /** The reason for the wait, as one clause. The text identifies the wait, so it must not change meanwhile. */
+      /**
+       * The awaited event, such as `a leader answers`. The text identifies the wait, so it must not change meanwhile.
+       */
       readonly reason: string;
       /** Machines to observe again during the wait. */
       readonly hosts: readonly string[];
       readonly service: ServiceName | null;
       readonly limit_seconds: number;
-      /** Tablets that must be repaired first. The limit begins anew whenever there are fewer. */
+      /** Number of tablets that still await repair. The time limit starts again whenever this number falls. */
       readonly tablets_left?: number;
-      /** The wait may take days: after the limit, the run ends successfully, and a later run looks again. */
+      /**
+       * Set if the wait may take days. After `limit_seconds`, the run ends successfully, and a later run checks again.
+       */
       readonly days?: boolean;
-      /** After the limit, the run goes on without it. */
+      /** Set if the run goes on after `limit_seconds`, even though the awaited event has not happened. */
       readonly optional?: true;
       /** Changes that wait for other reasons; absent if there are none. */
       readonly waiting?: readonly PostponedChange[];

@@ -15,7 +15,10 @@ import type { BackendRow, DeployMarker, FrontendRow, ObservedMachine } from './w
 export const markerOfOtherCluster = ({ marker }: ObservedMachine, { cluster }: ClusterJson): DeployMarker | null =>
   marker === null || marker.cluster === cluster ? null : marker;
 
-/** Whether the answering FE's machine has StarRocks that this tool did not start. Its rows may be another cluster's. */
+/**
+ * Whether the SHOW results came from a machine with StarRocks that this tool did not start. They may then describe
+ * another cluster.
+ */
 export const answeredByForeignFe = ({ rows, machines }: ClusterView): boolean =>
   (machines.get(rows?.asked ?? '')?.strangers.length ?? 0) > 0;
 
@@ -26,7 +29,7 @@ export interface UndeclaredMember {
   /** The declared nodes that the row may belong to; [] if it belongs to none of them. */
   readonly nodes: readonly ClusterNode[];
   readonly message: string;
-  /** Never proposes to drop a live node: it may be somebody else's, or declared under another name. */
+  /** Advice for the user. It never suggests dropping a live node, which may be somebody else's or have another name. */
   readonly hint: string;
 }
 
@@ -46,7 +49,7 @@ export const undeclaredMembers = memoize((v: ClusterView): readonly UndeclaredMe
 const inNoFile = (row: FrontendRow | BackendRow): string =>
   `The ${nodeKindOfMember(row)} ${memberEndpoint(row)} is registered${row.alive ? ' and alive' : ''}, but it is neither in cluster.yaml nor in its git history.`;
 
-/** Only a node that is down may be forgotten, and only if its machine does not come back. */
+/** Returns the advice for dropping a node. Use it only for a node that is down, and whose machine is gone for good. */
 const dropRow = ({ host }: FrontendRow | BackendRow): string =>
   `\`npm run repair -- drop --hosts ${host} --reason …\` removes its row.`;
 

@@ -22,8 +22,8 @@ export const runsKeepalived = ({ containers }: ObservedMachine): boolean =>
   containers.some(({ service, state }) => service === KEEPALIVED && state === 'running');
 
 /**
- * Whether this machine has the virtual IP, or hears from a peer that has it. Otherwise a run must not connect to that
- * address, because an unknown machine would get the password.
+ * Whether keepalived on this machine has the virtual IP, or hears from a peer that has it. If not, a run must not
+ * connect to the virtual IP, because an unknown machine could get the password.
  */
 export const isOwnVirtualIp = (address: string, machine: ObservedMachine): boolean =>
   runsKeepalived(machine) && machine.keepalived?.address === address && machine.keepalived.ready;

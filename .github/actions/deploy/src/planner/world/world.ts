@@ -11,7 +11,7 @@ export const unknown = (reason: string): Known<never> => ({
 
 /** Everything that the planner knows about the machines and the cluster at one moment, as plain JSON data. */
 export interface World {
-  /** By address. A host in maintenance or without an answer is unknown. */
+  /** The observed state of each machine, by address. It is unknown for a host in maintenance or without an answer. */
   readonly hosts: Readonly<Record<string, Known<ObservedMachine>>>;
   /** The cluster's members as the leader shows them; unknown while no leader answers. */
   readonly cluster: Known<ClusterRows>;
@@ -20,22 +20,29 @@ export interface World {
    * definitions come from the git history, and each host has only those services.
    */
   readonly leaving: readonly CompiledHost[];
-  /** By address: location labels that BEs had from cluster.yaml, which no longer names them. */
+  /**
+   * Location labels that an earlier cluster.yaml gave to BEs and the current one does not, by the machine's address.
+   */
   readonly old_locations?: Readonly<Record<string, string>>;
-  /** By name: values that global variables had from cluster.yaml, which no longer names them. */
+  /**
+   * For each global variable that was removed from cluster.yaml, the values that earlier versions of the file gave it.
+   */
   readonly old_variables?: Readonly<Record<string, readonly string[]>>;
-  /** By `address/path` of a conf file: `qe_max_connection 4096 → 4097`. Files whose old text is unknown are missing. */
+  /**
+   * Describes the changed settings of each conf file, such as `qe_max_connection 4096 → 4097`, by `address/path`. Files
+   * whose old text is unknown are left out.
+   */
   readonly changed_settings?: Readonly<Record<string, string>>;
-  /** By node key: values that differ in the definition of its container, such as `FLAG true → True`. */
+  /** Describes the changes in each node's container definition, such as `FLAG true → True`, by `address/service`. */
   readonly changed_definitions?: Readonly<Record<string, string>>;
-  /** By node key: settings that a running node can take over without a restart. */
+  /** Changed settings that each running node can apply without a restart, by `address/service`. */
   readonly live_changes?: Readonly<Record<string, LiveChange>>;
   /**
-   * By node key: running values that differ from cluster.yaml. A run reads them once, and forgets those of a process
-   * that ends. Nodes without drift are left out.
+   * The running settings of each node that differ from cluster.yaml, by `address/service`. A run reads them once, and
+   * forgets them when the node stops. Nodes without such differences are left out.
    */
   readonly setting_drift?: Readonly<Record<string, Known<readonly SettingDrift[]>>>;
-  /** By node key: nodes that are to get another share of their machine's memory. */
+  /** The planned change of each node's share of its machine's memory, by `address/service`. */
   readonly memory_changes?: Readonly<Record<string, MemoryChange>>;
   /** Tables with one replica, as `database.table`. Observed only if the data of a BE is to move. */
   readonly single_replica_tables?: readonly string[];
@@ -45,9 +52,9 @@ export interface World {
   readonly answers: Readonly<Record<string, Known<boolean>>>;
   /** The balancing settings of each FE that answers, by address. Observed only until a release change restores them. */
   readonly switches: Readonly<Record<string, UpgradeSettings>>;
-  /** By address of an FE that answers: the BEs and compute nodes that it does not use. Absent if they were not read. */
+  /** The BE and compute node blacklist of each FE that answers, by the FE's address. Absent if none was read. */
   readonly blacklists?: Readonly<Record<string, Known<readonly BlacklistEntry[]>>>;
-  /** The user lacks the privilege BLACKLIST, so the lists were not read. */
+  /** Set if the StarRocks user lacks the privilege BLACKLIST, so that the FEs' blacklists could not be read. */
   readonly blacklist_denied?: true;
   /** Tables with one or two replicas, as `database.table`. Observed only if a BE may have to stop. */
   readonly low_replica_tables?: Known<readonly string[]>;
@@ -56,7 +63,7 @@ export interface World {
 /** A row of SHOW BACKEND BLACKLIST or SHOW COMPUTE NODE BLACKLIST. */
 export interface BlacklistEntry {
   readonly id: string;
-  /** The FE itself has added it. */
+  /** True if the FE added the entry by itself after a failed connection, and false if a statement added it. */
   readonly automatic: boolean;
 }
 
@@ -66,22 +73,22 @@ export interface LiveChange {
   readonly from: string;
   /** Digest of the service as it is declared. */
   readonly to: string;
-  /** The conf file that names them. */
+  /** Path of the conf file that has the changed settings. */
   readonly path: string;
-  /** Values by name. */
+  /** The new value of each changed setting, by name. */
   readonly settings: Readonly<Record<string, string>>;
 }
 
 /** A setting of a running node that has another value than its declared conf file gives it. */
 export interface SettingDrift {
   readonly name: string;
-  /** As a conf file would have it; `…` for a secret. */
+  /** The value in the running node, in the syntax of a conf file; `…` for a secret. */
   readonly running: string;
   /** The value in the conf file, or else the setting's default. */
   readonly expected: string;
   /** Whether the conf file has a line for it. */
   readonly declared: boolean;
-  /** The declared value as the running node takes it; absent if only a restart sets it back. */
+  /** The value to send to the running node to undo the drift; absent if only a restart undoes it. */
   readonly live?: string;
 }
 
@@ -92,7 +99,9 @@ export interface MemoryChange {
    */
   readonly before: number;
   readonly after: number;
-  /** Digest of the container that needs this limit and nothing else; absent if more differs. */
+  /**
+   * Digest of the running container, if the memory limit is its only difference from cluster.yaml; otherwise absent.
+   */
   readonly from?: string;
 }
 
@@ -145,7 +154,7 @@ export function containerAt(hosts: World['hosts'], key: string): Container | und
   return machineAt(hosts, address)?.containers.find(one => one.service === service);
 }
 
-/** `fix` says what to do where the reason alone does not. */
+/** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
 type Docker =
   | { readonly known: true; readonly value: { readonly engine: string; readonly compose: string } }
   | { readonly known: false; readonly reason: string; readonly fix?: string };
@@ -161,9 +170,9 @@ export interface ObservedMachine {
   readonly files: Readonly<Record<string, string>>;
   /** Texts of conf, env and Compose files that differ from the compiled ones, by path. They may hold secrets. */
   readonly texts?: Readonly<Record<string, string>>;
-  /** Machines that left the cluster while they were unreachable, as earlier runs recorded on this machine. */
+  /** Other machines that were unreachable when they were removed from the cluster, as earlier runs recorded here. */
   readonly left_unseen?: readonly string[];
-  /** Digests of hosts whose folders are complete in `.staged/`. */
+  /** Digests of the compiled host folders that are completely uploaded to the machine's `.staged/` folder. */
   readonly staged: readonly string[];
   /** Containers with this cluster's label, in any state. */
   readonly containers: readonly Container[];
@@ -175,18 +184,20 @@ export interface ObservedMachine {
   readonly copies?: readonly DataCopy[];
   /** New data folders of cluster.yaml that already hold something else; absent if there are none. */
   readonly taken?: readonly string[];
-  /** New data folders of cluster.yaml that hold the data of their node, while the old ones are empty; else absent. */
+  /** New data folders in cluster.yaml to which a person has already moved the node's data; absent if there are none. */
   readonly brought?: readonly string[];
-  /** deploy_dir and data folders without data, if /etc/fstab has a disk for them that is not mounted; else absent. */
+  /**
+   * Folders (deploy_dir and empty data folders) whose disk is in /etc/fstab but not mounted; absent if there are none.
+   */
   readonly unmounted?: readonly string[];
   /** StarRocks that this tool did not start: containers of other projects and plain processes. */
   readonly strangers: readonly string[];
-  /** Observed on every machine, even if cluster.yaml declares no FE there. */
+  /** The FE metadata on this machine. It is read even if cluster.yaml declares no FE there. */
   readonly fe: FeData;
   /** Storage of each declared BE. */
   readonly be: Readonly<Partial<Record<ServiceName, BeData>>>;
   readonly listeners: readonly PortListener[];
-  /** Absent if no keepalived runs there, and none was killed. */
+  /** The state of the virtual IP on this machine; absent if keepalived neither runs there nor was killed there. */
   readonly keepalived?: KeepalivedState;
   readonly disks: readonly Disk[];
   /** Bytes of RAM. */
@@ -196,8 +207,8 @@ export interface ObservedMachine {
   /** The run that holds the lock now. */
   readonly lock: LockOwner | null;
   /**
-   * How far the machine's reboot has come: `due`, then `back` with another boot id, then `done`, when its nodes work.
-   * Absent if no run reboots the machine, or if it came back more than a day ago.
+   * Progress of a planned reboot: `due` before it, `back` once the machine has a new boot id, and `done` once its nodes
+   * work again. Absent if no run reboots the machine, or if it came back more than a day ago.
    */
   readonly reboot?: 'due' | 'back' | 'done';
   /** This run executes on that machine, or in a container there, so a reboot would end it. */
@@ -211,13 +222,13 @@ export interface KeepalivedState {
   readonly address: string;
   /** A network interface of the machine has the address. */
   readonly holds: boolean;
-  /** keepalived last reported that it has the address, or could take it. */
+  /** Whether keepalived's last report says that this machine has the virtual IP, or is ready to take it over. */
   readonly ready: boolean;
 }
 
 /**
- * A copy of the data of a node that moves to another folder. `fe` and `be` describe the data that the node works with,
- * in the old folder, until its container mounts the copy.
+ * A copy of a node's data in the new folder to which cluster.yaml moves it. Until the container mounts the copy,
+ * `ObservedMachine.fe` and `ObservedMachine.be` still describe the old folder.
  */
 export interface DataCopy {
   /** The new folder. */
@@ -266,9 +277,11 @@ export interface Container {
   readonly restarts: number;
   /** Memory limit in bytes; absent if there is none. */
   readonly memory?: number;
-  /** Digest of a definition that the container refused or failed to take live; absent if there is none. */
+  /**
+   * Digest of a container definition that could not be applied live, and so needs a restart; absent if there is none.
+   */
   readonly declines?: string;
-  /** Settings that a run has begun to change in its process, and has not recorded yet. */
+  /** Names of the settings that a run has begun to change live in this container, and has not recorded as done. */
   readonly changing?: readonly string[];
   /** How the last process exited; absent if it succeeded, or has not exited since the last start. */
   readonly exit?: { readonly code: number; readonly oom_killed: boolean };
@@ -284,22 +297,22 @@ export interface HandMadeContainer {
   readonly state: Container['state'];
   readonly started_at: string;
   readonly mounts: Readonly<Record<string, string>>;
-  /** `host`, a network's name … */
+  /** Docker's network mode, such as `host` or the name of a network. */
   readonly network: string;
-  /** `unless-stopped`, `always`, `no` … */
+  /** Docker's restart policy, such as `unless-stopped`, `always` or `no`. */
   readonly restart_policy: string;
   readonly env: Readonly<Record<string, string>>;
   /** Names of the variables in `env` that have the value of the image. */
   readonly env_of_image: readonly string[];
-  /** As Docker has it, `1000:1000` or a name; absent for that of the image. */
+  /** The container's user, as `1000:1000` or a name; absent if it runs as the image's default user. */
   readonly user?: string;
-  /** Absent without a limit. */
+  /** The container's CPU limit, as a number of CPUs; absent if it has none. */
   readonly cpus?: number;
   /** The CPUs on which it runs; absent for all. */
   readonly cpuset?: string;
   /** NUMA nodes whose memory it may use. */
   readonly memory_nodes?: string;
-  /** Limits in bytes by name, -1 for none; absent where the engine decides. */
+  /** The container's resource limits in bytes, by name; -1 means unlimited. Absent where Docker's default applies. */
   readonly limits?: Readonly<Record<string, number>>;
   /** Extra entries that Docker writes into the container's /etc/hosts, as `name:address`; absent if there are none. */
   readonly extra_hosts?: readonly string[];
@@ -334,13 +347,15 @@ export interface FeData {
 }
 
 /**
- * Whether somebody dropped the FE and added it again. The row then has a new name, and the FE never becomes ready with
- * metadata of the old one (seen on a real FE). An FE that has joined is fine, whatever its files say.
+ * Whether the FE still has the metadata from before somebody dropped it and added it again. Its new row has another
+ * name, and it never becomes ready with the old metadata (seen on a real FE). False for an FE that has joined.
  */
 export const hasMetadataOfDroppedFe = (fe: FeData | undefined, row: FrontendRow | null): boolean =>
   fe?.meta === 'whole' && fe.name !== undefined && row !== null && !row.join && row.name !== fe.name;
 
-/** The FE's records in the machine's `state/`. They are kept twice, and either copy counts. */
+/**
+ * The facts about an FE that are saved in its machine's `state/` folder. Each is stored twice, and one copy suffices.
+ */
 export interface FeState {
   /** Id of the cluster that the FE was a member of; '' if it never learnt the id. */
   readonly member: string | null;
@@ -350,7 +365,7 @@ export interface FeState {
   readonly refused: boolean;
   /** Addresses of other FEs in the cluster. */
   readonly peers: readonly string[];
-  /** The cluster's settings from before the release change; null if no change is under way. */
+  /** The saved tablet balancing settings from before an upgrade or downgrade; null if neither is under way. */
   readonly switches: UpgradeSettings | null;
   /** UnhealthyTabletNum from before the release change; absent if it was not saved. */
   readonly unhealthy?: number;
@@ -358,7 +373,7 @@ export interface FeState {
   readonly reads_newer?: true;
 }
 
-/** `partial`: only some of the storage folders have a cluster id. */
+/** The state of a BE's storage folders. `storage` is `partial` if only some of them have a cluster id. */
 export interface BeData {
   readonly storage: 'empty' | 'partial' | 'whole';
   readonly cluster_id: string | null;
@@ -388,7 +403,7 @@ export interface PortListener {
 
 export interface Disk {
   readonly path: string;
-  /** Bytes. */
+  /** Free space in bytes. */
   readonly free: number;
   readonly total: number;
   /** `read-only`: the file system is mounted read-only. `forbidden`: the SSH user may not write there. */
@@ -407,7 +422,8 @@ export interface ClusterRows {
   readonly led?: readonly string[];
   readonly frontends: readonly FrontendRow[];
   /**
-   * Addresses by name, as the machine of an FE looks them up. Asked only if a node has another address than declared.
+   * The IP of each host name, as an FE's machine resolves it. Looked up only if a node is registered under another
+   * address than cluster.yaml declares.
    */
   readonly names?: Readonly<Record<string, string>>;
   /** The rows of SHOW BACKENDS, followed by those of SHOW COMPUTE NODES. */
@@ -421,8 +437,8 @@ export interface ClusterRows {
   /** InconsistentTabletNum: StarRocks compares the replicas of each tablet at night, at one version. */
   readonly inconsistent_tablets?: number | null;
   /**
-   * Tablets that would have too few healthy replicas without a BE, by its BackendId. Observed only for BEs that have
-   * lost a disk; a BE is missing if that is unknown.
+   * By BackendId: how many tablets would have too few healthy replicas without that BE. Read only for BEs that have
+   * lost a disk. A BE is left out if its number is unknown.
    */
   readonly scarce_without?: Readonly<Record<string, number>>;
   /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
@@ -437,7 +453,9 @@ export interface ClusterRows {
   readonly root_open: boolean;
   /** StarRocks denies access to the user of cluster.yaml, and the run has logged in as root. */
   readonly user_missing?: boolean;
-  /** null if the cluster has none yet; absent if cluster.yaml declares none, or if it could not be read. */
+  /**
+   * The cluster's storage volume; null if it has none yet. Absent if cluster.yaml declares none, or if the read failed.
+   */
   readonly volume?: StorageVolume | null;
   /**
    * Global variables that cluster.yaml names, or once named. Absent if there are none, or if they could not be read.
@@ -447,7 +465,7 @@ export interface ClusterRows {
 
 export interface GlobalVariable {
   readonly value: string;
-  /** A new cluster has this value too. */
+  /** Whether the value is StarRocks' default. */
   readonly isDefault: boolean;
 }
 
@@ -456,7 +474,10 @@ export interface HighReplicaTable {
   readonly table: string;
   /** The highest replica count among the table's partitions. */
   readonly replicas: number;
-  /** Only a partitioned table has a replica count for each partition. That of a materialized view cannot change. */
+  /**
+   * Decides how the replica count is changed: for the `whole` table, for each partition, or never for a materialized
+   * view.
+   */
   readonly kind: 'whole' | 'partitioned' | 'view';
 }
 
@@ -465,7 +486,10 @@ export interface StorageVolume {
   readonly name: string;
   readonly location: string;
   readonly is_default: boolean;
-  /** This tool set its properties and secrets last, and they match cluster.yaml and the secrets of this run. */
+  /**
+   * Whether the volume is up to date: this tool made the last change of its properties and secrets, and they match
+   * cluster.yaml and the secrets of this run.
+   */
   readonly current: boolean;
 }
 
@@ -488,7 +512,10 @@ export interface FrontendRow {
   readonly raw: Readonly<Record<string, string>>;
 }
 
-/** StarRocks cannot change one IP directly into another. With this prefix, an IPv4 address counts as a host name. */
+/**
+ * Makes StarRocks treat an IPv4 address as a host name. StarRocks cannot change a node's IP directly into another IP,
+ * so an address change goes through this form.
+ */
 export const IPV4_MAPPED_PREFIX = '::ffff:';
 
 export interface BackendRow {
@@ -496,7 +523,7 @@ export interface BackendRow {
   readonly computes?: true;
   readonly id: string;
   readonly host: string;
-  /** StarRocks' name for its machine, if that is not the `host` of cluster.yaml. */
+  /** The address or name under which StarRocks has registered the BE, if that differs from the one in cluster.yaml. */
   readonly registered?: string;
   readonly heartbeat_port: number;
   readonly be_port: number;
@@ -516,17 +543,17 @@ export interface BackendRow {
   readonly raw: Readonly<Record<string, string>>;
 }
 
-/** Whether this is the row of the BE there: its address and heartbeat port are its identity. */
+/** Whether the row belongs to the BE with this address and heartbeat port, which together identify a BE. */
 export const isBackendAt = (
   row: BackendRow,
   { host, port }: { readonly host: string; readonly port: number },
 ): boolean => row.host === host && row.heartbeat_port === port;
 
-/** Returns the label that a BE of this host should have: '' for none. null: cluster.yaml never named one. */
+/** Returns the location label for this host's BEs: '' to clear it, or null if cluster.yaml never set one. */
 export const wantedLocationLabel = (
   { old_locations = {} }: World,
   { address, location }: Pick<CompiledHost, 'address' | 'location'>,
 ): string | null => location ?? (address in old_locations ? '' : null);
 
-/** Key of a node in `answers`. */
+/** Returns `address/service`, the key that identifies a node in maps and messages. */
 export const nodeKey = (address: string, service: string): string => `${address}/${service}`;

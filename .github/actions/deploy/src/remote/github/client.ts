@@ -24,7 +24,7 @@ export interface GitHubAccess {
   readonly repository: string;
   /** The result of `gitHubApiUrl`. */
   readonly api: string;
-  /** Waits for the end of a rate limit. */
+  /** Replaces the function that sleeps until a rate limit ends. */
   readonly wait?: (seconds: number) => Promise<void>;
 }
 
@@ -32,12 +32,13 @@ const PER_PAGE = 100;
 /** Lists are cut off after this many pages. */
 const MAX_PAGES = 30;
 /**
- * Seconds that one client waits for rate limits in total. The shortest job that uses a client ends after ten minutes.
+ * How many seconds one client may spend waiting for GitHub's rate limits in total. It must stay well below ten minutes,
+ * the shortest timeout of a workflow job that uses a client.
  */
 const MAX_RATE_LIMIT_WAIT_SECONDS = 300;
 
 interface Refusal {
-  /** `POST issues/7/comments` */
+  /** The request's method and path, such as `POST issues/7/comments`. */
   readonly asked: string;
   /** null if there was no answer. */
   readonly status: number | null;
@@ -47,7 +48,7 @@ interface Refusal {
   readonly limited: number | null;
 }
 
-/** GitHub did not fulfil a request; the message has GitHub's own words. */
+/** A request to GitHub's API failed. The message quotes GitHub's answer. */
 export class GitHubError extends DeployError {
   /** null if there was no answer. */
   readonly status: number | null;
@@ -92,7 +93,10 @@ export function createGitHubClient({ token, repository, api, wait = announceAndW
   const url = (path: string) => (path.startsWith('/') ? `${api}${path}` : `${api}/repos/${repository}/${path}`);
   let patience = MAX_RATE_LIMIT_WAIT_SECONDS;
   let waiting: Promise<void> | null = null;
-  /** Waits and returns true; returns false if that would take too long. */
+  /**
+   * Waits for a rate limit to end and returns true; returns false at once if the wait would exceed the time that is
+   * left.
+   */
   const sitOut = async (seconds: number): Promise<boolean> => {
     // Parallel requests meet the same limit and share one wait.
     if (waiting === null) {
@@ -178,13 +182,16 @@ export interface GitHubAuthor {
   readonly type: string;
 }
 
-/** Returns the token's account; null for a workflow's token, which is not allowed to read it. */
+/**
+ * Returns the GitHub account that the client's token belongs to; null for a workflow's token, which may not look it up.
+ */
 export const fetchTokenAccount = (github: GitHub): Promise<GitHubAuthor | null> =>
   nullOnDeployError(github.get<GitHubAuthor>('/user'));
 
 /**
- * Returns a test for whether an author is our own account, because anybody can copy our marker into a comment. Workflow
- * tokens write as bots.
+ * Returns a test for whether a comment or issue was written by this tool's account. The hidden marker in our texts is
+ * no proof, because anybody can copy it.
+ * @param me null for a workflow's token, for which any bot counts as ours
  */
 export const isOwnAuthor =
   (me: GitHubAuthor | null) =>
@@ -199,12 +206,13 @@ interface RefusedResponse {
   readonly said: string;
 }
 
-/** Seconds to wait if a secondary limit names no time. */
+/** How many seconds to wait after a rate limit if GitHub's response does not say when the limit ends. */
 const DEFAULT_WAIT_SECONDS = 60;
 
 /**
- * Returns the seconds until a request may be sent again; null if the refusal was no rate limit. GitHub uses 403 for
- * both: https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
+ * Returns how many seconds to wait before a rate-limited request is sent again; null if GitHub refused it for another
+ * reason. The status alone does not tell, because 403 also means a missing permission:
+ * https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
  * @param now milliseconds since 1970
  */
 function rateLimitWaitSeconds({ status, headers, said }: RefusedResponse, now: number): number | null {

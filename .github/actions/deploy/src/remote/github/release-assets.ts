@@ -56,10 +56,13 @@ export async function downloadRelease(
   return { tarball, sums: sums.bytes.toString() };
 }
 
-/** The hint for a repository that has no source of releases recorded. */
+/** Tells the user how to name the GitHub repository from which updates of this tool are downloaded. */
 export const RELEASE_SOURCE_HINT = 'Say it once: npm run update -- github.com/OWNER/REPOSITORY.';
 
-/** The release does not exist or cannot be reached, as opposed to being invalid. */
+/**
+ * A release of this tool could not be found or downloaded. A release that was downloaded but is invalid gives another
+ * error.
+ */
 export class NoReleaseError extends DeployError {
   constructor(message: string, hint: string) {
     super({ code: 'E_RELEASE', message, hint });

@@ -41,8 +41,9 @@ export function apiUrlOfServer(host: string, env: ProcessEnvironment): string {
 }
 
 /**
- * Returns the token for a server. The token of one server never goes to another: a workflow's own belongs to its
- * server, and the variables for Enterprise Server are those of `gh` (`gh help environment`).
+ * Returns the token to send to a GitHub server, from the environment. Inside a workflow, GH_TOKEN and GITHUB_TOKEN go
+ * only to the workflow's own server. For an Enterprise Server, the variables that the `gh` CLI uses come first (`gh
+ * help environment`).
  */
 export function tokenForServer(host: string, env: ProcessEnvironment): string | null {
   const own = serverOfRun(env);
@@ -51,7 +52,7 @@ export function tokenForServer(host: string, env: ProcessEnvironment): string | 
   return enterprise || other || null;
 }
 
-/** Returns the command that gives `gh`'s token of a server to this program. */
+/** Returns a shell command that exports the `gh` CLI's token for this server in the variable that this tool reads. */
 export const exportTokenCommand = (host: string): string =>
   isHostedByGitHub(host)
     ? 'export GH_TOKEN="$(gh auth token)"'

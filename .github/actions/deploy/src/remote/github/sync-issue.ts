@@ -13,18 +13,18 @@ interface Issue {
 
 export interface IssueText {
   readonly title: string;
-  /** Begins with the marker. */
+  /** The issue's text. It must begin with the hidden marker by which `syncIssue` finds the issue again. */
   readonly body: string;
 }
 
 export type IssueSyncResult = 'opened' | 'updated' | 'unchanged' | 'reopened' | 'closed' | 'none';
 
 /**
- * The label by which the drift issue is found quickly among thousands. The issue may lack it, because a token may not
- * be allowed to set labels, and a person may remove it.
+ * The label of the issue that reports differences from cluster.yaml, used to find it quickly among thousands. The issue
+ * may lack the label, because a token may not be allowed to set labels, and a person may remove it.
  */
 const LABEL = 'starrocks-drift';
-/** The account of workflow tokens, which cannot look up their own account. */
+/** The account under which a workflow's token writes. It is hard-coded because such a token cannot look itself up. */
 const WORKFLOW_BOT = 'github-actions[bot]';
 
 /**
@@ -60,7 +60,10 @@ export async function syncIssue(
   return open ? 'updated' : 'reopened';
 }
 
-/** Returns the open issue, or else the latest: by its label first, then by its author. */
+/**
+ * Finds this tool's issue whose text begins with `marker`: the open one, or else the newest. Searches by label first,
+ * then by author.
+ */
 async function find(github: GitHub, marker: string): Promise<Issue | undefined> {
   const me = await fetchTokenAccount(github);
   const ours = isOwnAuthor(me);

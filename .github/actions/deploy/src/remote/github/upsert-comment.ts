@@ -46,7 +46,10 @@ export async function updateComment(
   return 'updated';
 }
 
-/** Throws E_OLD_PLAN, except for a token that may not even read comments, because such a token has written none. */
+/**
+ * Rethrows a failure to read a pull request's comments as E_OLD_PLAN, which warns that our comment may show an outdated
+ * plan. A permission error is rethrown unchanged, because a token that cannot read comments has not written one.
+ */
 export function throwStalePlanCommentError(error: unknown): never {
   if (error instanceof GitHubError && error.problem.code === 'E_GITHUB_FORBIDDEN') throw error;
   throw oldPlan('may still show the plan of an earlier commit', error);

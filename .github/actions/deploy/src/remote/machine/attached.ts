@@ -4,10 +4,10 @@ import type { StreamedCommand, StreamingConnection } from '../ssh/connection.ts'
 import attachedScript from './attached.sh';
 
 interface AttachedCommand {
-  /** Text for the login shell of the SSH user, or for that of root. */
+  /** The command line, which the login shell of the SSH user runs (that of root with `sudo`). */
   readonly command: string;
   readonly sudo: boolean;
-  /** `tied`: the command ends when the connection does. */
+  /** What happens if the SSH connection is lost: a `tied` command ends, and a `free` one keeps running. */
   readonly life: 'tied' | 'free';
 }
 
@@ -22,5 +22,5 @@ export const runStreamedCommand = (
     to,
   );
 
-/** Ends the command, but not the connection. */
+/** Stops a command that `runStreamedCommand` started. The SSH connection stays open. */
 export const stopStreamedCommand = ({ input }: StreamedCommand): void => void input.write('stop\n');

@@ -1,4 +1,6 @@
-/** Returns null for invalid JSON, because a replacement for docker may print anything. */
+/**
+ * Parses JSON from a machine; null if it is invalid. A program that stands in for `docker` there may print anything.
+ */
 export function parseJsonOrNull<T>(text: string | null): T | null {
   if (text === null) return null;
   try {

@@ -70,7 +70,9 @@ export class MachineConnections {
     });
   }
 
-  /** Records why a machine did not answer, and returns its state as unknown. */
+  /**
+   * Records why a machine did not answer, and returns an `unknown` value with that reason. Rethrows unexpected errors.
+   */
   failed(address: string, error: unknown): Known<never> {
     if (!(error instanceof DeployError)) throw error;
     this.unreached.set(address, error);
@@ -82,7 +84,7 @@ export class MachineConnections {
     return this.#seen.get(address) ?? NO_CACHED_FACTS;
   }
 
-  /** @throws DeployError with the reason if the machine was not reached */
+  /** Returns the SSH connection to a machine. @throws DeployError with the reason if the machine was not reached */
   reached(address: string): StreamingConnection {
     const connection = this.#pool.get(address);
     if (connection !== undefined) return connection;
@@ -94,7 +96,10 @@ export class MachineConnections {
     return this.#pool.get(address) === undefined ? undefined : this.wayTo(address);
   }
 
-  /** Like `ask`, but always returns a route. If the machine was not reached, the route throws when it is used. */
+  /**
+   * Returns a route for TCP streams through a machine's SSH connection, even if the machine was not reached. In that
+   * case the route throws when it is used.
+   */
   wayTo(address: string): MachineRoute {
     const forward: MachineRoute['forward'] = async (host, port) => {
       try {
@@ -118,7 +123,7 @@ export class MachineConnections {
       stream.on('error', () => undefined).destroy();
       return true;
     } catch (error) {
-      // A closed port is refused by the machine itself, which shows that its SSH server does forward.
+      // Any other error, such as a closed port, means that the SSH server did try to forward.
       return !isForwardingForbidden(error);
     }
   }
@@ -166,7 +171,8 @@ const unreachable = (address: string): DeployError =>
   });
 
 /**
- * Resolves all names in parallel, because an unknown name may take as long as the name server's timeout.
+ * Returns a shell command that resolves host names on a machine. It looks them up in parallel, because an unknown name
+ * may take as long as the name server's timeout.
  * @param asked the machine's address; it decides between IPv4 and IPv6 answers
  */
 export const resolveNamesCommand = (names: readonly string[], asked: string): string =>

@@ -11,9 +11,9 @@ export function hostPathOf(path: string, mounts: Readonly<Record<string, string>
 }
 
 /**
- * Returns the folders on the machine in which a hand-made container keeps its FE metadata or BE data. An entry is null
- * if the folder is in the container's own layer.
- * @param conf the values of its fe.conf or be.conf
+ * Returns the folders on the machine in which a manually started container keeps its FE metadata or BE data. An entry
+ * is null if the folder is not mounted from the machine.
+ * @param conf the values of the container's fe.conf or be.conf
  */
 export function dataFoldersOfHandMadeContainer(
   kind: 'fe' | 'be',

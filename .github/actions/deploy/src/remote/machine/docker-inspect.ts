@@ -68,7 +68,10 @@ interface Inspected {
   readonly Mounts: readonly { readonly Source: string; readonly Destination: string }[];
 }
 
-/** A line `<service> <container id> <digest>` of state/adopted: a hand-made container that this tool has adopted. */
+/**
+ * A manually started container that this tool has taken over. The machine's file state/adopted lists each as `<service>
+ * <container id> <digest>`.
+ */
 interface Adopted {
   readonly service: string;
   readonly digest: string;
@@ -86,9 +89,9 @@ export const parseAdoptedContainers = (text: string, cluster: string): Map<strin
   );
 
 /**
- * A line `<service> <label> <digest>` of the file state/live. It records that the container whose digest label is
- * `label` has accepted new settings without a restart, and so counts as having the configuration `digest`. The same
- * line in state/declined records that the container refused the settings.
+ * Records that a running container took new settings without a restart. The container keeps its old configuration hash
+ * in a Docker label (`label`), but counts as having the new one (`digest`). The machine's file state/live holds these
+ * records as `<service> <label> <digest>`; in state/declined they mean that the settings were refused.
  */
 export interface LiveSettingsRecord {
   readonly service: string;
@@ -104,8 +107,9 @@ export const parseLiveSettingsRecords = (text: string): LiveSettingsRecord[] =>
   });
 
 /**
- * Returns the names of the settings that a run began to change in this process. The file state/changing lists them in
- * lines `<service> <started at> <name>,<name>`.
+ * Returns the names of the settings that a run has begun to change on a running node.
+ * @param text the machine's file state/changing, with lines `<service> <started at> <name>,<name>`
+ * @param process the node, as `<service> <started at>`
  */
 const changingIn = (text: string, process: string): readonly string[] =>
   text
@@ -120,7 +124,9 @@ export const parseObservedConfFile = (text: string): [string, string | null] => 
   return [name, conf.trim() === '' ? null : conf];
 };
 
-/** Adds the container's conf file, and the data folders that follow from it. */
+/**
+ * Returns a manually started container with its fe.conf or be.conf added, and the data folders that this file names.
+ */
 export function withConfFile(hand: HandMadeContainer, conf: string | null): HandMadeContainer {
   if (conf === null) return hand;
   const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
@@ -247,7 +253,7 @@ interface Listed {
   readonly Labels: string;
 }
 
-/** A replacement for docker may print anything: skip lines that name no container. */
+/** Whether a line of `docker ps` has all expected fields. A program that stands in for `docker` may print anything. */
 const isListed = (one: Partial<Listed> | null): one is Listed =>
   one !== null && [one.ID, one.Names, one.Image, one.Command, one.Labels].every(value => typeof value === 'string');
 

@@ -18,7 +18,10 @@ const PING_MS = 10_000;
 /** How long the shell gets to exit and release the lock. */
 const RELEASE_MS = 5_000;
 const STDERR_WAIT_MS = 500;
-/** The size of a request's header. Arguments that fit into it are sent there, which saves the shell a second read. */
+/**
+ * The fixed size of a request's header. Arguments that fit are sent inside the header, which saves the shell on the
+ * machine a second read.
+ */
 const HEADER_BYTES = 2048;
 const ANSWER_HEADER_BYTES = 64;
 const NEWLINE = 10;
@@ -33,7 +36,10 @@ function frame({ op, words, payload = Buffer.alloc(0) }: SessionRequest): Buffer
   return Buffer.concat([Buffer.from(`${header}.${fits ? '' : block}`), payload]);
 }
 
-/** Encodes a word for the shell's own `printf %b`: starting a program for each word would take longer than the work. */
+/**
+ * Escapes a request's argument so that the shell on the machine can decode it with its built-in `printf %b`. Starting a
+ * decoder program for each argument would be too slow.
+ */
 const escaped = (word: string): string =>
   word.replace(/[^\w./:@=+-]/gu, character =>
     [...Buffer.from(character)].map(byte => `\\0${byte.toString(8).padStart(3, '0')}`).join(''),
@@ -46,7 +52,9 @@ interface Waiting {
   readonly seconds: number;
 }
 
-/** Matches answers to requests by their order on one stream. */
+/**
+ * Sends requests to the shell (session.sh) on a machine over one SSH stream, and matches its answers to them by order.
+ */
 export class FrameChannel {
   readonly #stream: Duplex;
   readonly #address: string;
@@ -153,7 +161,7 @@ export class FrameChannel {
     const plain = line.startsWith('= ');
     const bytes = plain ? Buffer.from(line.slice(2)) : Buffer.from(line, 'base64');
     const [nonce, , code] = bytes.toString('latin1', 0, ANSWER_HEADER_BYTES).trimEnd().split(' ');
-    // Skip the output of the login shell, which lacks the nonce.
+    // Skip lines that lack this session's random id (the nonce), such as output of the login shell.
     if (nonce !== this.#nonce) return;
     this.#waiting.shift()?.resolve({ code: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
     this.#watch();

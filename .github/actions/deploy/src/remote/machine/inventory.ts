@@ -19,7 +19,10 @@ export interface InventorySshOptions {
   readonly knownHosts: KnownHosts;
 }
 
-/** Limits of an inventory: machines in parallel, machines in total, and seconds for each login and each answer. */
+/**
+ * Limits for `inventoryMachines`: how many machines it asks at once and in total, and how many seconds each login and
+ * each answer may take.
+ */
 const LIMITS = { atOnce: 8, machines: 100, login: 10, answer: 60 };
 
 /** Lists the StarRocks processes on each machine. A machine that refuses the login is unknown. */
@@ -60,7 +63,10 @@ async function inventoryOf(
   }
 }
 
-/** Words each cause the same way for every machine, so that the report can group the machines in one line. */
+/**
+ * Returns why an SSH login failed. Common reasons do not name the machine, so that the report can group machines with
+ * the same reason in one line.
+ */
 function sshFailureReason({ problem }: DeployError, user: string): string {
   switch (problem.code) {
     case 'E_HOST_KEY_UNKNOWN':
@@ -79,8 +85,8 @@ function sshFailureReason({ problem }: DeployError, user: string): string {
 const machineQuestions = (address: string): ProbeQuestion[] => [{ kind: 'machine', address, folder: '/' }];
 
 /**
- * Runs both scripts as root if the user may, because only root sees the processes of others. `$0` is a script, so that
- * no shell has to quote it again.
+ * A shell wrapper that runs the script in `$0` with sudo if that needs no password, because only root sees the
+ * processes of other users. Passing the script as `$0` saves quoting it a second time.
  */
 const AS_ROOT =
   'if [ "$(id -u)" != 0 ] && sudo -n true 2>/dev/null; then exec sudo -n sh -c "$0"; else exec sh -c "$0"; fi';

@@ -2,7 +2,7 @@ import { minifyScript, shellQuote } from '../../base/shell-text.ts';
 import { type MachineChange, SYSCTL_FILE } from '../../planner/conditions/condition.ts';
 import makeChangeScript from './make-change.sh';
 
-/** The name under which the script runs, so that people find it among the processes of a machine. */
+/** The process name of the script that applies a fix to a machine, so that people can recognise it in `ps`. */
 export const FIX_SCRIPT_NAME = 'starrocks-ha-change';
 
 function words(change: MachineChange): readonly string[] {

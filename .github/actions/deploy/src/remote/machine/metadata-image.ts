@@ -12,7 +12,7 @@ export interface FeMachine {
   readonly connection: Pick<StreamingConnection, 'attach'>;
 }
 
-/** Marks the start of the archive, because the login shell may print text before it. */
+/** The line that metadata-image.sh prints before its tar archive. Anything before it is output of the login shell. */
 const FIRST_LINE = Buffer.from('\nstarrocks-ha image\n');
 
 /**
@@ -46,7 +46,10 @@ export async function* readMetadataImage(machine: FeMachine, number: number): As
   }
 }
 
-/** Returns the folder for the metadata image of a backup: next to the FE's metadata, where no container mounts it. */
+/**
+ * Returns the folder into which a backup's FE metadata is restored. It is next to the FE's own metadata folder, and no
+ * container mounts it.
+ */
 export const restoredMetadataFolder = (host: CompiledHost, backup: string): string =>
   `${feFolderOnHost(host, 'meta')}.backup-${backup}`;
 

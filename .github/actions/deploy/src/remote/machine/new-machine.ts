@@ -1,7 +1,7 @@
 import { shellQuote } from '../../base/shell-text.ts';
 import { LIST_DISKS_COMMAND, parseDataDisks } from '../../planner/conditions/disks.ts';
 
-/** Facts of a machine from which `init` proposes answers. */
+/** Facts about a machine that the `init` command uses to propose defaults for a new cluster.yaml. */
 export interface NewMachineFacts {
   readonly isRoot: boolean;
   /** May the user become root without a password? */
@@ -17,7 +17,10 @@ echo "disks $(${LIST_DISKS_COMMAND})"`;
 /** The read-only shell command that prints the facts of a new machine: user id, sudo rights and free disk space. */
 export const inspectNewMachineCommand = `sh -c ${shellQuote(SCRIPT)}`;
 
-/** @returns null if the command did not run, as when a login shell only prints which user to log in as */
+/**
+ * Parses the output of `inspectNewMachineCommand`.
+ * @returns null if the command did not run, as when a login shell only prints which user to log in as
+ */
 export function parseNewMachineFacts(text: string): NewMachineFacts | null {
   const uid = /^uid (\d+)$/m.exec(text)?.[1];
   if (uid === undefined) return null;

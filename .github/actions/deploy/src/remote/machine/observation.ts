@@ -24,13 +24,15 @@ import { whyDockerIsUnfit } from './unfit-docker.ts';
 const foldersFor = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
   folders.filter(folder => folder.use === use).map(folder => folder.host);
 
-/** state/ folder of a service: `state/fe`, `state/be`, `state/be-1` … */
+/**
+ * Returns the folder on a machine that holds this tool's state files for a service, such as `state/fe` or `state/be-1`.
+ */
 export const stateFolder = (host: CompiledHost, name: ServiceName): string =>
   `${host.deploy_dir}/state/${name.replace('starrocks-', '')}`;
 
 /**
- * Returns the folder for the second copy of the FE state files on a machine without an FE. It is next to where an FE's
- * metadata would be (`feMountSources` in the compiler).
+ * Returns where a machine without an FE would have the spare copy of this tool's FE state files. The folder is next to
+ * where an FE's metadata would be (`feMountSources` in the compiler).
  */
 const stateCopyWithoutFe = ({ deploy_dir, fe_meta }: CompiledHost): string =>
   fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`;
@@ -53,7 +55,7 @@ export function observeArguments(host: CompiledHost, before: CachedMachineFacts)
     host.deploy_dir,
     ...(before.docker.known ? ['again'] : []),
     'fe',
-    // Check machines without an FE too: metadata from an earlier FE forbids founding a cluster there.
+    // Look for FE metadata even on a machine without an FE: if an earlier FE left some, no new cluster may be created.
     host.fe === null ? (host.fe_meta ?? `${host.deploy_dir}/data/fe/meta`) : one(foldersFor(host.fe.folders, 'meta')),
     stateFolder(host, 'starrocks-fe'),
     host.fe === null ? stateCopyWithoutFe(host) : one(foldersFor(host.fe.folders, 'state-copy')),
@@ -82,7 +84,7 @@ export function observeArguments(host: CompiledHost, before: CachedMachineFacts)
   ];
 }
 
-/** The command line that observes a machine and changes nothing. */
+/** Returns the read-only shell command that prints a machine's state: its containers, files, data folders and ports. */
 export const observeCommand = (host: CompiledHost): string =>
   [
     ...(host.ssh.sudo ? ['sudo', '-n'] : []),
@@ -178,7 +180,10 @@ export function parseObservation(
 
 const lines = (text: string): string[] => text.split('\n').filter(line => line !== '');
 
-/** @param text the address, `ready` or `waits`, and `holds` if the machine has the address */
+/**
+ * Parses the state of keepalived on a machine.
+ * @param text the virtual IP address, then `ready` or `waits`, then `holds` if the machine has that address now
+ */
 function keepalivedOf(text: string): Pick<ObservedMachine, 'keepalived'> {
   const [address = '', state, holds] = text.split(' ');
   return address === '' ? {} : { keepalived: { address, ready: state === 'ready', holds: holds === 'holds' } };
@@ -187,6 +192,7 @@ function keepalivedOf(text: string): Pick<ObservedMachine, 'keepalived'> {
 const DAY_SECONDS = 86_400;
 
 /**
+ * Parses how far a planned reboot of the machine has got.
  * @param text `due` and the boot id when the reboot was planned, or `done` and the time; then the current boot id
  * @param clock the machine's time, in seconds
  */
@@ -251,16 +257,16 @@ const filesOf = (text: string): Record<string, string> =>
     }),
   );
 
-/** Splits a fact whose first line is a name. */
+/** Splits a text from observe.sh into its first line, which is a name, and the rest. */
 const splitNamedFact = (text: string): [string, string] => {
   const [name = ''] = text.split('\n', 1);
   return [name, text.slice(name.length + 1)];
 };
 
 /**
- * Returns the file hashes with that of the compiled docker-compose.yml in place of the one on disk, if definitions.sh
- * wrote that file. The script does so while a container still runs with an older Compose definition, and its file must
- * not count as a difference.
+ * Corrects the hash of docker-compose.yml among a machine's file hashes. While a container still runs with an older
+ * Compose definition, definitions.sh writes its own version of that file. That version must not count as a difference,
+ * so it gets the hash of the compiled file.
  * @param definitions the SHA-256 of the file that definitions.sh wrote, of the compiled file, and of .env
  */
 function asCompiled(files: Record<string, string>, definitions: string): Record<string, string> {
@@ -354,8 +360,8 @@ const unreadableDataError = (host: CompiledHost, paths: readonly string[]): Depl
   });
 
 /**
- * Returns whether this process runs on the machine with that boot id, maybe in a container. Containers share the id,
- * and it is the same whatever address or bastion leads to the machine.
+ * Returns whether this program itself runs on the machine with this kernel boot id. The id also works inside a
+ * container, and does not depend on the address or bastion through which the machine is reached.
  */
 function isThisMachine(bootId: string): boolean {
   try {

@@ -124,7 +124,8 @@ const CAUSES: readonly Cause[] = [
 const DETAIL_LINES = 12;
 
 /**
- * Returns the error for a failed command of the user. Its output could be anything, so no known cause is looked for.
+ * Returns the error for a failure of the command that the user asked to run before a reboot. That command may print
+ * anything, so its output is not searched for known causes.
  */
 export const userCommandError = ({ address }: CompiledHost, code: number, output: string): DeployError =>
   new DeployError({

@@ -11,7 +11,7 @@ import {
 } from '../../planner/conditions/condition.ts';
 import probeScript from './probe.sh';
 
-/** A question for one machine that a normal observation does not answer: see probe.sh. */
+/** A request to probe.sh for extra information about a machine, such as a log or a connection test. */
 export type ProbeQuestion =
   | { readonly kind: 'container'; readonly service: ServiceName }
   | { readonly kind: 'log'; readonly service: ServiceName; readonly lines: number }
@@ -21,7 +21,7 @@ export type ProbeQuestion =
   | { readonly kind: 'tcp'; readonly address: string; readonly port: number }
   /** Can this machine reach the registry of the image? */
   | { readonly kind: 'registry'; readonly image: string }
-  /** The facts that conditions need: those for the task in `before`, or all. */
+  /** Asks for the facts that the checks of a machine need: only those relevant to the task in `before`, or else all. */
   | {
       readonly kind: 'machine';
       readonly address: string;
@@ -73,18 +73,21 @@ const words = (question: ProbeQuestion): string[] => {
   }
 };
 
-/** Returns the facts to ask for before a task. Skips conditions that every observation already covers. */
+/**
+ * Returns the names of the facts that probe.sh must collect to check a machine before a task; all facts without a task.
+ * Skips checks that need only the machine's usual state, which is always read.
+ */
 const factsBefore = (task?: MachineTask): string[] => [
   ...commandsOf(
     MACHINE_CONDITIONS.filter(one => task === undefined || (one.asks !== null && taskNeedsCondition(task, one))),
   ).keys(),
 ];
 
-/** Returns the shell commands by fact name. Several conditions may ask for the same fact. */
+/** Returns the shell commands that collect the facts for these machine checks, by fact name and without duplicates. */
 const commandsOf = (conditions: typeof MACHINE_CONDITIONS): ReadonlyMap<string, string> =>
   new Map(conditions.flatMap(({ asks, fixAsks }) => Object.entries({ ...asks, ...fixAsks })));
 
-/** probe.sh, preceded by the conditions' commands: the function `fact_NAME` prints the fact NAME. */
+/** The script that probes a machine: one shell function `fact_NAME` for each fact that a check needs, then probe.sh. */
 export const PROBE_SCRIPT = [
   ...[...commandsOf(MACHINE_CONDITIONS)].map(([name, command]) => `fact_${name}() {\n  ${command}\n}\n`),
   probeScript,

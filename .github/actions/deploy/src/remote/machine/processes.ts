@@ -50,9 +50,9 @@ function serviceOfProcess(ancestors: string, cgroup: string, pids: ReadonlyMap<s
 }
 
 /**
- * Whether a socket that listens on this local address (in hex, from /proc/net/tcp) takes the port from the host. Always
- * true, except for a host on 127.x.x.x: such test hosts share one machine, so only a socket on the host's own address
- * or on all addresses counts.
+ * Whether a listening socket keeps a node at `address` from using the same port. This is always true, except for test
+ * hosts on 127.x.x.x: they share one machine, so only a socket on the host's own address or on all addresses counts.
+ * @param hexadecimal the socket's local address, as /proc/net/tcp shows it
  */
 export function listenerBlocksAddress(hexadecimal: string, address: string): boolean {
   if (!address.startsWith('127.') || /^0+$/.test(hexadecimal)) return true;

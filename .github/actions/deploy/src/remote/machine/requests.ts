@@ -18,10 +18,10 @@ import notesScript from './notes.sh';
 import { stateFolder } from './observation.ts';
 import rebootScript from './reboot.sh';
 
-/** Operations that a session carries out, for which the machine's lock is needed. */
+/** An operation that the shell on a machine (session.sh) carries out while the run holds that machine's lock. */
 export type SessionOperation = Exclude<MachineOperation, { readonly kind: 'tryVolume' }>;
 
-/** The data that requests need besides the operation itself. */
+/** The data of the current deploy that is needed to turn an operation into a request for the shell on a machine. */
 export interface DeployContext {
   readonly cluster: ClusterJson;
   /** The host's compiled files by path. */
@@ -38,12 +38,12 @@ export const USER_COMMAND_SECONDS = 1800;
 const GRACEFUL_EXIT_SECONDS = 90;
 
 /**
- * A request to copy data returns after this many seconds, and the next one continues. This frees the machine soon if
- * the run dies.
+ * How many seconds a machine copies data for one request; the next request continues the copy. Short requests let the
+ * machine stop soon if the run dies.
  */
 const SLICE_SECONDS = '20';
 
-/** Whether the operation belongs to a move of data folders. A copy takes many requests. */
+/** Whether the operation is a step in moving a node's data to another folder. Such a step may take many requests. */
 export const movesData = ({ kind }: SessionOperation): boolean =>
   kind === 'copyData' || kind === 'moveData' || kind === 'leaveData';
 
@@ -56,7 +56,10 @@ const downSeconds = ({ be_awaited_seconds: awaited = DEFAULT_BE_DOWN_TOLERANCE_S
 
 const pairsOf = (folders: readonly DataMove[]): string[] => folders.flatMap(({ from, to }) => [from, to]);
 
-/** How long the FE may take to end by itself before it is stopped; 0 if it is stopped at once. */
+/**
+ * Returns how many seconds an operation waits for an FE to exit gracefully before it stops the container; 0 for no
+ * wait.
+ */
 export const gracefulExitSeconds = (operation: SessionOperation): number =>
   stopsService(operation) && operation.graceful ? GRACEFUL_EXIT_SECONDS : 0;
 
@@ -66,7 +69,9 @@ type Words<Kind> = (
   deployed: DeployContext,
 ) => readonly string[];
 
-/** The arguments of `do_KIND` in files.sh and containers.sh. */
+/**
+ * For each kind of operation, builds the arguments of the shell function `do_KIND` that carries it out on the machine.
+ */
 const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   stage: (_, { digest, files }) => [digest, files.map(file => `${file.sha256}  ${file.path}\n`).join('')],
   pull: ({ image }, _, { cluster }) => [image, String(cluster.timeouts.pull)],
@@ -165,10 +170,15 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   endReboot: () => [],
 };
 
-/** Scripts that a session does not start with; they are sent along with the operation that needs them. */
+/**
+ * Shell scripts for rare operations. They are not loaded when a machine's shell starts, but sent with each request that
+ * needs them.
+ */
 const ON_DEMAND_SCRIPTS = [moveDataScript, notesScript, rebootScript];
 
-/** Translates an operation into what session.sh reads. */
+/**
+ * Turns an operation into a request for the shell on a machine (session.sh): its name, arguments and standard input.
+ */
 export async function sessionRequestFor(
   operation: SessionOperation,
   host: CompiledHost,
@@ -184,7 +194,9 @@ export async function sessionRequestFor(
   return { ...request, payload: secretsOf(operation.service, host, deployed) };
 }
 
-/** Returns lines NAME=value with the secrets of a service, which travel as input and never as arguments. */
+/**
+ * Returns the secrets of a service as lines NAME=value. They are sent on standard input, never as command arguments.
+ */
 function secretsOf(name: ServiceName, host: CompiledHost, { service_secrets = {} }: DeployContext): Buffer {
   const { secrets = {} } = nodeServicesOf(host).find(service => service.name === name) ?? {};
   const lines = Object.entries(secrets).map(([variable, from]) => `${variable}=${service_secrets[from] ?? ''}\n`);

@@ -18,7 +18,7 @@ const PLATFORM = '{{.Server.Os}}/{{.Server.Arch}}';
 /** The number of images that are sent at the same time. It is low, because each reads gigabytes from the local disk. */
 const AT_ONCE = 4;
 
-/** Sends images of this runner to machines that reach no registry. */
+/** Copies Docker images over SSH, from the machine that runs the deploy to machines that cannot reach a registry. */
 export class ImageSender {
   readonly #here = new LocalImages();
   readonly #atOnce = new Semaphore(AT_ONCE);
@@ -53,7 +53,7 @@ async function askDocker(target: Target, words: readonly string[]): Promise<stri
   return code === 0 ? stdout.trim() : '';
 }
 
-/** '' if the machine does not have the image. */
+/** Returns the layer digests of an image on the target machine, as JSON; '' if the machine does not have the image. */
 const remoteLayers = (image: string, target: Target): Promise<string> =>
   askDocker(target, ['image', 'inspect', '--format', LAYERS, image]);
 
@@ -107,7 +107,7 @@ interface LocalImage {
   readonly save: readonly string[];
 }
 
-/** The concurrent users of an image, who all need the same platform. */
+/** A period in which a local image is reserved for one platform. All transfers that need that platform share it. */
 interface Turn {
   readonly platform: string | null;
   readonly ready: Promise<LocalImage>;
@@ -152,7 +152,7 @@ class LocalImages {
   }
 }
 
-/** Promise.withResolvers needs Node 22. */
+/** A stand-in for `Promise.withResolvers`, which Node lacks before version 22. */
 function withResolvers(): { readonly promise: Promise<void>; readonly resolve: () => void } {
   let resolve: () => void = () => undefined;
   const promise = new Promise<void>(done => {
@@ -189,7 +189,7 @@ async function findOrPull(image: string, platform: string | null): Promise<Local
   });
 }
 
-/** Prints the platform, then the layers. */
+/** The format for `docker image inspect` that prints an image's platform, then its layer digests. */
 const FORMAT = '{{.Os}}/{{.Architecture}} {{json .RootFS.Layers}}';
 
 /**

@@ -30,7 +30,7 @@ export interface MachineSessionContext extends DeployContext {
   /** Values to redact from all output of the machine. */
   readonly secrets: readonly string[];
   readonly counters: SshCounters;
-  /** The first observation of this machine in this run. */
+  /** The Docker status and images that this run found when it first inspected the machine. */
   readonly before: CachedMachineFacts;
   /** The shell on the machine ends after this many seconds without a request or ping. */
   readonly silenceSeconds?: number;
@@ -49,7 +49,7 @@ export interface MachineSession {
   /** Runs the operation and observes the machine without another round trip; null if the observation did not arrive. */
   runAndObserve(operation: SessionOperation, told?: (progress: string) => void): Promise<ObservedMachine | null>;
   logs(service: ServiceName, lines: number): Promise<string>;
-  /** Keeps the text in the machine's history, which holds the newest fifty, and ends the session. */
+  /** Stores a run's audit record on the machine, which keeps the newest fifty, and ends the session. */
   record(text: string): Promise<void>;
   /** Writes the times of the last backups for the Prometheus on this machine. */
   writeBackups(text: string): Promise<void>;
@@ -58,15 +58,21 @@ export interface MachineSession {
 }
 
 const PARTS = [filesScript, definitionsScript, containersScript, sessionScript];
-/** The functions of all operations, including those sent on demand, followed by the loop that calls them. */
+/**
+ * The full source of the shell that runs operations on a machine, including the scripts that are normally sent only on
+ * demand.
+ */
 export const FULL_SESSION_SOURCE = `${moveDataScript}${notesScript}${rebootScript}${PARTS.join('')}`;
-/** The script that a session starts with. unlock.sh recognises a session's process by the first line. */
+/**
+ * The script that starts the shell for operations on a machine. Its first line must stay, because unlock.sh finds the
+ * process by it.
+ */
 export const SESSION_SCRIPT = `# session.sh NONCE\n${minifyScript(PARTS.join(''))}`;
 
 const SILENCE_SECONDS = 60;
 /**
- * The timeout of one operation. It exceeds any graceful stop, in which Compose waits for the container's grace period
- * and docker has its own limits.
+ * The timeout of one operation on a machine, in seconds. It is longer than any graceful stop of a container, so that
+ * the timeouts of Compose and Docker end first.
  */
 const OPERATION_SECONDS = 900;
 
@@ -148,8 +154,8 @@ export async function openMachineSession(
     },
     runAndObserve: async (operation, told) => {
       const done = begin(await sessionRequestFor(operation, host, context), operation, told);
-      // Let a move of data folders finish first: it takes many requests, and the observation would run between two of
-      // them.
+      // Wait for a move of data folders to finish before observing the machine. A move takes many requests, and the
+      // observation would otherwise run between two of them.
       if (movesData(operation)) await done;
       const seen = observe().catch(() => null);
       await done;

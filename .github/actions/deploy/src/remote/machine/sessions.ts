@@ -15,8 +15,8 @@ const REBOOT_MS = 1_200_000;
 const REBOOT_POLL_MS = 2000;
 
 /**
- * How long the observation from the end of an operation may be reused. After that, the machine is observed again,
- * because it may have changed while other machines took minutes for their steps.
+ * For how many milliseconds a machine's state, as read at the end of an operation, may be reused. Older state is read
+ * again, because steps on other machines may have taken minutes.
  */
 const FRESH_MS = 1000;
 
@@ -34,7 +34,7 @@ type Context = Omit<MachineSessionContext, 'files' | 'before'> & {
   readonly signal: AbortSignal;
 };
 
-/** The sessions on the machines that a run changes. Each holds the lock of its machine. */
+/** The open shells (`MachineSession`) on all machines that a run changes. Each shell holds the lock of its machine. */
 export class MachineSessions {
   readonly #connections: MachineConnections;
   readonly #context: Context;
@@ -124,7 +124,7 @@ export class MachineSessions {
     await this.release(address);
     const end = performance.now() + REBOOT_MS;
     for (;;) {
-      // The old connection has ended with the machine.
+      // Drop the connection from before the reboot, so that `observe` logs in again.
       this.#connections.disconnect(address);
       const seen = await this.#connections.observe(host);
       if (seen.known && seen.value.reboot !== 'due' && seen.value.docker.known) break;
@@ -141,7 +141,10 @@ export class MachineSessions {
     return (await this.#open.get(address)?.session.logs(service, LOG_LINES)) ?? '';
   }
 
-  /** Writes a run's record on these machines, if they have sessions. @returns addresses where that failed */
+  /**
+   * Stores a run's audit record on those of these machines that have an open shell.
+   * @returns the addresses where that failed
+   */
   async record(addresses: ReadonlySet<string>, text: string): Promise<string[]> {
     const written = [...this.#open].map(async ([address, { session }]) => {
       if (!addresses.has(address)) return [];

@@ -101,7 +101,9 @@ function lostFolders(text: string, ids: readonly string[], be: BeService | undef
     .map(({ host: path }) => ({ path, unmounted: unmounted.includes(path) }));
 }
 
-/** A copied data folder counts as nearly up to date if it is at most this far behind, because it catches up quickly. */
+/**
+ * A copy of a data folder counts as nearly complete for this many seconds after it last caught up with the original.
+ */
 const NEAR_SECONDS = 3600;
 
 /**
@@ -122,7 +124,10 @@ export function parseDataMoveProgress(text: string, clock: number): Pick<Observe
   return copies.length === 0 ? {} : { copies };
 }
 
-/** @param table output of `df -Pk`: a header, then a line for each folder */
+/**
+ * Parses the free space and write access of the disks that hold a machine's folders.
+ * @param table output of `df -Pk`: a header, then a line for each folder
+ */
 export function parseDisks(folders: string, table: string): Disk[] {
   const rows = table.split('\n').slice(1);
   return groupLines(folders, 2).map(([path = '', access], index) => {

@@ -1,7 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { allServicesOf } from '../../planner/world/placement.ts';
 
-/** Why a Docker that answers cannot run the cluster, and what to do about it. */
+/** Why a machine's Docker installation cannot run the cluster although it responds, and how to fix that. */
 interface Unfit {
   readonly reason: string;
   readonly fix: string;
@@ -14,7 +14,10 @@ export interface DockerFacts {
   readonly hostname: string;
   /** The daemon that the docker command talks to, such as `unix:///var/run/docker.sock`. */
   readonly endpoint: string;
-  /** Whether a StarRocks container has already started there. If so, the kind of Docker is not checked. */
+  /**
+   * Whether a StarRocks container has already started on the machine. If so, its kind of Docker (snap, rootless, …)
+   * evidently works and is not checked.
+   */
   readonly proven: boolean;
 }
 
@@ -23,7 +26,7 @@ const INSTALL = 'Install Docker Engine there: https://docs.docker.com/engine/ins
 /** The only folders that Docker from a snap can see. */
 const SEEN_BY_SNAP = /^\/(home|media|mnt|run\/media|var\/snap\/docker)\//;
 
-/** Each kind is recognised by its data folder or by its options in `docker info`. */
+/** The kinds of Docker installation that may be unable to run the cluster, each with a pattern for `docker info`. */
 const KINDS: readonly { readonly sign: RegExp; readonly unfit: (host: CompiledHost) => Unfit | null }[] = [
   {
     sign: /\/var\/snap\//,

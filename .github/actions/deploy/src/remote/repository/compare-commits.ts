@@ -22,7 +22,7 @@ interface ComparedPaths {
 }
 
 /**
- * Plans the change from generated/ at the commit `base` to generated/ on disk.
+ * Works out what a deploy would change, by comparing generated/ at the commit `base` with generated/ on disk.
  * @throws DeployError E_BASE, E_GENERATED_BROKEN
  */
 export async function reviewAgainstCommit(base: string, input: ComparedPaths) {
@@ -126,7 +126,7 @@ interface ClusterOfCommit {
   readonly generated: string;
 }
 
-/** Finds the compiled clusters of a commit: the one at the top, and those in `clusters/`. */
+/** Finds the compiled clusters in a commit: the one at the repository's root, and those in `clusters/`. */
 export async function clustersOfCommit(clone: string, commit: string): Promise<ClusterOfCommit[]> {
   const args = ['ls-tree', '-r', '--name-only', '-z', commit, '--', 'cluster.yaml', 'cluster.yml', 'clusters/'];
   const { stdout } = await runProgram('git', args, { cwd: clone });

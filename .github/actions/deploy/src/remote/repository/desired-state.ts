@@ -10,9 +10,9 @@ import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 /** The content of `generated/`: cluster.json, and the bytes of every host's files. */
 export interface DesiredState {
   readonly cluster: ClusterJson;
-  /** Address → path → bytes. */
+  /** The compiled files' contents, by machine address and then by path. */
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
-  /** The digests that earlier releases gave to containers; absent if unknown. */
+  /** The configuration hashes (digests) that earlier releases of this tool gave to containers; absent if unknown. */
   readonly digests?: KnownDigests;
 }
 
@@ -39,7 +39,8 @@ export async function readDesiredState(folder: string): Promise<DesiredState> {
     const others = more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(one => one.message).join(' ')})`;
     throw new DeployError({ ...first, message: `${first.message}${others}` });
   }
-  // The digests file is optional. Without it, some settings that a running node could take cost a restart instead.
+  // The file of earlier configuration hashes is optional. Without it, a deploy may restart a node for a setting that it
+  // could have changed on the running node.
   const digests = parseDigestsFile(await readFile(join(folder, DIGESTS_FILE), 'utf8').catch(() => ''));
   return { cluster, files: new Map(hosts.map(host => [host.address, host.files])), digests };
 }

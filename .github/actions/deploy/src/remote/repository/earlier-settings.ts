@@ -49,7 +49,10 @@ function locationIn(clusterJson: string, address: string): unknown {
   return Array.isArray(hosts) ? hosts.find(host => host?.address === address)?.location : undefined;
 }
 
-/** Matches the lines of variables in cluster.json. Few other lines have a string value at this depth. */
+/**
+ * The `git log` option that finds commits that changed a global variable in cluster.json. It matches by indentation:
+ * few other lines have a string value at this depth.
+ */
 const VARIABLE_LINE_FILTER = '-G^    "[a-z0-9_]+": "';
 
 /**

@@ -21,7 +21,9 @@ export async function findLeavingHosts(generated: string, desired: ClusterJson, 
   return [...hosts.flatMap(host => host ?? []), ...others].sort((a, b) => compareAddresses(a.address, b.address));
 }
 
-/** Returns true if the cluster or the machine still knows this service of the earlier host. */
+/**
+ * Tests whether a service of a host, as an earlier commit declared it, is still registered or still has a container.
+ */
 type IsStillKnown = (host: CompiledHost, name: ServiceName) => boolean;
 
 function undeclared(desired: ClusterJson, world: World): Map<string, IsStillKnown[]> {

@@ -8,10 +8,10 @@ export interface OtherClusterBackups {
   /** `backup.location` and `cluster` of its cluster.yaml. */
   readonly location: string;
   readonly cluster: string;
-  /** The name of the backup; '' for the newest. */
+  /** The name of one backup to restore; '' for the newest. */
   readonly name: string;
   readonly properties: Readonly<Record<string, string>>;
-  /** Values by property. */
+  /** The access key and secret key of the bucket, by StarRocks property name. */
   readonly secrets: Readonly<Record<string, string>>;
 }
 

@@ -60,7 +60,7 @@ export async function headOfMain(
 ): Promise<string | null> {
   const { GITHUB_REPOSITORY: repository } = env;
   if (repository === undefined || token === null) {
-    // Git must not prompt for a password here, so `true` answers in place of a person.
+    // Git must not prompt for a password here, so the program `true` is set to answer the prompt with nothing.
     const line = await git(folder, '-c', 'core.askPass=true', 'ls-remote', 'origin', 'refs/heads/main');
     return /^[0-9a-f]{40}/.exec(line ?? '')?.[0] ?? null;
   }

@@ -3,7 +3,10 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import { readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
 import { gitOutput, gitPathInGenerated, MAX_HISTORY_COMMITS, readClusterJsonAtCommit } from './git-history.ts';
 
-/** How far back git is searched for removed machines. Nobody would switch on an older one without checking it first. */
+/**
+ * How far back in git to look for machines that were removed from cluster.yaml. A machine that has been off for longer
+ * is unlikely to be switched on again unchecked.
+ */
 const MAX_REMOVAL_AGE = '90.days';
 
 /** Returns the machines that were removed from cluster.yaml, as last compiled in git, newest removal first. */
@@ -18,7 +21,7 @@ export async function findRemovedHosts(generated: string, { hosts }: ClusterJson
   ];
   const [log, now] = await Promise.all([
     gitOutput(generated, 'log', '--format=commit %H', ...wanted, '--', files),
-    // Finds removals that are not committed yet.
+    // Also list the hosts at HEAD, to find removals that are not committed yet.
     gitOutput(generated, 'ls-tree', '-r', '--name-only', 'HEAD', '--', gitPathInGenerated(generated, 'hosts/')),
   ]);
   const found = new Map<string, CompiledHost>();

@@ -25,7 +25,10 @@ function checkAlone(file: string): void {
   });
 }
 
-/** @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE */
+/**
+ * Checks that each cluster of a repository has a valid folder name, and that no two clusters have the same name.
+ * @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE
+ */
 export function checkClusterNamesDistinct(all: readonly ClusterLocation[]): void {
   for (const { folder } of all) if (folder !== null) checkClusterFolderName(folder);
   for (const [index, one] of all.entries()) {
@@ -36,7 +39,7 @@ export function checkClusterNamesDistinct(all: readonly ClusterLocation[]): void
   }
 }
 
-/** @throws DeployError E_UNKNOWN_CLUSTER, which lists the existing clusters */
+/** Returns the cluster with this name. @throws DeployError E_UNKNOWN_CLUSTER, which lists the existing clusters */
 export function clusterNamed(name: string, all: readonly ClusterLocation[]): ClusterLocation {
   const found = all.find(cluster => cluster.name === name);
   if (found !== undefined) return found;

@@ -19,10 +19,13 @@ const secretVariablesByUse = ({ hosts, registry_login, shared_data, backup }: Cl
 });
 
 /**
- * Returns the values of the environment variables named by `fe_secrets`, `be_secrets`, `images.login` and
- * `shared_data.secrets`; for a backup or a restore, those named by `backup.secrets`.
- * Other runs require none if they are dry runs or start no service. If the variables are set, such a run gets the
- * storage volume's secrets, which a plan compares, and the backups' secrets, with which `status` reads their age.
+ * Reads the secrets that this run needs from the environment variables that cluster.yaml names.
+ * - A backup or a restore requires those of `backup.secrets`.
+ * - A run that starts services requires those of `fe_secrets`, `be_secrets` and `images.login`.
+ * - A deploy also requires those of `shared_data.secrets`.
+ * - Other runs, including the dry run of a deploy, require none. They get those of the storage volume and the backups
+ * if
+ *   they are set: a plan compares the former, and `status` needs the latter to read the age of the backups.
  * @throws DeployError E_SECRET_MISSING, E_INPUT
  */
 export function readServiceSecrets(
@@ -56,7 +59,10 @@ export function readServiceSecrets(
   });
 }
 
-/** Matches the secrets that are masked. Masking a short value or a plain word (`changeit`) would garble reports. */
+/**
+ * Matches the secret values from conf files that are safe to mask in reports. Masking a short value or a plain word
+ * (`changeit`) would also hit ordinary text.
+ */
 const CAN_BE_MASKED = /^(?=.*[^a-z]).{8,}$/;
 
 /**

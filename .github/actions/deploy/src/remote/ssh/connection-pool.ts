@@ -17,7 +17,7 @@ const PARALLEL_LOGINS = 32;
 export class ConnectionPool {
   readonly #options: SshConnectOptions;
   readonly #loginSlots: Semaphore;
-  /** By address. A lost connection stays here until it is replaced or disconnected. */
+  /** The connections by machine address. A lost connection stays here until it is replaced or disconnected. */
   readonly #connections = new Map<string, StreamingConnection>();
   readonly #pendingLogins = new Map<string, Promise<StreamingConnection>>();
 

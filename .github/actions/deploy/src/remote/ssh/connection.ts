@@ -48,7 +48,10 @@ export interface SshConnection {
 export interface StreamedCommand {
   /** Its standard input. */
   readonly input: Writable;
-  /** Settles after all output was passed on; null if a signal ended the command. @throws E_CONNECTION_LOST */
+  /**
+   * The exit code, available once all output was passed on; null if a signal ended the command.
+   * @throws E_CONNECTION_LOST
+   */
   readonly exitCode: Promise<number | null>;
 }
 
@@ -140,7 +143,8 @@ function wrapClient(
     ending = true;
     client.destroy();
     whenOver();
-    // Wait one turn, because the channel's buffer may still hold the answer of a finished command.
+    // Signal the loss only in the next turn of the event loop: a channel may still hold the output of a finished
+    // command.
     setImmediate(() => gone.abort());
   };
   client.on('error', over).once('end', over).once('close', over);
@@ -230,7 +234,8 @@ function wrapClient(
           isLost();
         }
       }),
-    // `client.end` would wait for the other side: a dead machine would hold up the run for as long as TCP tries.
+    // Destroy the client instead of calling `client.end`, which waits for the server: a dead machine would hold up the
+    // run until TCP gives up.
     close: () => void client.destroy(),
   };
 }

@@ -10,16 +10,16 @@ import { readPrivateKey } from './private-key.ts';
  */
 const MAX_SAFE_KEYS = 3;
 
-/** How long other logins wait for the first one to show which key is right. */
+/** How long parallel SSH logins wait for the first login, which finds out which of the user's keys is accepted. */
 const FIRST_LOGIN_WAIT_MS = 3000;
 
-/** The keys of the person at the terminal, and which of them machines have accepted. */
+/** The SSH keys to log in with. It remembers which keys machines have accepted, and offers those first. */
 export class Keyring {
   /** In the order in which OpenSSH offers them. */
   readonly keys: readonly LoginKey[];
   /** Keys that were found but cannot be used, as phrases such as `a certificate in ssh-agent`. */
   readonly unusable: readonly string[];
-  /** The key that was accepted last comes first. */
+  /** The keys that some machine has accepted, most recent first. */
   #accepted: readonly LoginKey[] = [];
   #first: Promise<unknown> | null = null;
 
@@ -65,17 +65,20 @@ export class KeyOffer {
     this.#left = [...keys];
   }
 
-  /** After a successful login, the last of them is the key that the machine accepted. */
+  /** The keys offered so far. After a successful login, the last of them is the key that the machine accepted. */
   get offered(): readonly LoginKey[] {
     return this.#offered;
   }
 
-  /** Keys that the machine has not seen. */
+  /** The keys that have not been offered yet. */
   get left(): readonly LoginKey[] {
     return this.#left;
   }
 
-  /** The key that still needs its passphrase. The login stops there, because no server waits while a person types. */
+  /**
+   * The key whose passphrase must be asked for; null if there is none. The login attempt ends at that key, because a
+   * server would not wait while a person types.
+   */
   get locked(): LoginKey | null {
     return this.#locked;
   }
@@ -107,7 +110,10 @@ interface PrivateKey {
 export const SSH_CONFIG_NOT_READ_HINT =
   '~/.ssh/config is not read: write what it says about your machines into cluster.yaml (`ssh`).';
 
-/** @throws DeployError E_KEY_FORMAT */
+/**
+ * Returns the credentials as a `Keyring`, wrapping a single private key if necessary.
+ * @throws DeployError E_KEY_FORMAT
+ */
 export function keyringOf(credentials: SshCredentials): Keyring {
   if (credentials instanceof Keyring) return credentials;
   const { privateKey, passphrase } = credentials;

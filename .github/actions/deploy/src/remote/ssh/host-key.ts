@@ -15,11 +15,14 @@ import {
 import { TEMPORARY_REFUSAL_HINT, watchForRefusalLine } from './login-failure.ts';
 import { readSshStrings } from './ssh-string.ts';
 
-/** The host key that a machine must show. */
+/** The verification of one machine's SSH host key against cluster.yaml or known_hosts. */
 export interface HostKeyCheck {
   /** Algorithms to offer, so that the server shows the pinned key and not another one that it also has. */
   readonly algorithms: readonly string[];
-  /** @throws DeployError E_HOST_KEY_UNKNOWN, E_HOST_KEY_CHANGED, E_HOST_KEY_REVOKED */
+  /**
+   * Verifies the host key that the server presented.
+   * @throws DeployError E_HOST_KEY_UNKNOWN, E_HOST_KEY_CHANGED, E_HOST_KEY_REVOKED
+   */
   check(shown: Buffer): void;
 }
 
@@ -68,7 +71,10 @@ export function hostKeyCheckFor(host: string, port: number, pinned: string | nul
   };
 }
 
-/** Leaves out algorithms that ssh2 does not know (those of security keys, DSA), because ssh2 throws on them. */
+/**
+ * Returns the host key algorithms that fit these known keys. Leaves out those that the ssh2 library does not know (for
+ * security keys, DSA), because it throws on them.
+ */
 function algorithmsOf(keys: readonly HostKey[]): readonly string[] {
   const types = new Set(keys.flatMap(({ type }) => SIGNATURES[type] ?? [type]));
   const usable = SECURE_ALGORITHMS.filter(one => types.has(one));
@@ -88,7 +94,7 @@ function parsePinnedKey(text: string, name: string): HostKey {
 
 type PinnedIn = keyof typeof REPLACE_KEY_HINTS;
 
-/** How a person replaces a key, by the place where it is pinned. */
+/** The end of the hint about a changed host key, by the file in which the old key is recorded. */
 const REPLACE_KEY_HINTS = {
   known_hosts: ': delete its lines in the known_hosts file, then run `npm run trust`.',
   'cluster.yaml': '. A pinned fingerprint must be of the key type shown here.',

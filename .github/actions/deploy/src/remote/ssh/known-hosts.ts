@@ -52,8 +52,8 @@ export function parseKnownHosts(text: string): KnownHosts {
         throw unreadableLineError(index, 'it needs a host, a key type and a key');
       const blob = Buffer.from(base64, 'base64');
       if (blob.length < 16 || keyTypeOf(blob) !== type) throw unreadableLineError(index, `it holds no ${type} key`);
-      // GitHub's editor leaves files without a last line break, so an appended line may have run into the key before
-      // it.
+      // Check that the key is complete. GitHub's editor saves files without a final line break, so a line that was
+      // appended later may have been glued to this key.
       if (readSshStrings(blob) === null)
         throw unreadableLineError(index, `its ${type} key is cut off, or a line break is missing before the next host`);
       return [{ patterns: hosts.split(','), revoked: marker === '@revoked', key: { type, blob } }];
@@ -96,9 +96,9 @@ export function knownKeysOf(known: KnownHosts, host: string, port: number): Keys
 }
 
 /**
- * Matches the hashed lines of a file to their hosts in advance, before `knownKeysOf` is called for thousands of hosts.
- * A hash can only be tested against one name after the other, which is fast here because most files have the order of
- * cluster.yaml.
+ * Matches the hashed lines of a known_hosts file to their hosts in advance, so that thousands of `knownKeysOf` calls
+ * are fast. A hash can only be tested against one name at a time. The search starts at the previous match, because most
+ * files list their hosts in the order of cluster.yaml.
  * @param places all hosts that will be looked up, in the order of cluster.yaml
  */
 export function indexHashedHosts(
@@ -138,7 +138,7 @@ interface Index {
   readonly patterns: readonly PatternEntry[];
   /** The lines with a hashed name that has not been matched to a host yet. */
   readonly hashed: PatternEntry[];
-  /** Names that none of the lines in `hashed` has. */
+  /** Host names that were already tested against all lines in `hashed`, and need not be hashed again. */
   readonly recognised: Set<string>;
   /** Cache of earlier lookups, by name. */
   readonly found: Map<string, KeysOfHost>;

@@ -33,11 +33,13 @@ export interface SshError extends Error {
 interface KeyRefusal {
   readonly credentials: SshCredentials;
   readonly offer: KeyOffer;
-  /** Why a key that the machine knows did not sign, or ''. */
+  /** The error of ssh-agent or of a locked key if the machine accepted a key that then could not sign; otherwise ''. */
   readonly unsigned: string;
 }
 
-/** Returns null if the login failed for another reason than its keys. */
+/**
+ * Returns the error for an SSH login in which the server accepted no key; null if the login failed for another reason.
+ */
 export function keysRefusedError(
   { level, message }: SshError,
   { address, host, port, user }: SshTarget,
@@ -82,7 +84,10 @@ export function loginError(error: SshError, { address, host, port }: SshTarget, 
   return sshUnreachableError(address, name, typeof code === 'string' ? code : message);
 }
 
-/** @param words the line that the server sent instead of a greeting, or '' */
+/**
+ * Returns the error for an SSH server that closed the connection before the login was complete.
+ * @param words the line that the server sent instead of its SSH greeting, or ''
+ */
 export function earlyCloseError(address: string, name: string, why: string, words: string): DeployError {
   const problem: Problem = {
     code: 'E_CONNECTION_REFUSED_EARLY',

@@ -25,7 +25,7 @@ export interface SshLoginOptions {
   readonly credentials: SshCredentials;
   readonly knownHosts: KnownHosts;
   readonly counters: SshCounters;
-  /** Cancels logins and commands. An operation of a machine's session still runs to its end. */
+  /** Cancels logins and commands. A deploy operation that has already started on a machine still runs to its end. */
   readonly signal: AbortSignal;
   /** Limit in seconds for TCP, handshake and authentication together. */
   readonly limitSeconds: number;
@@ -48,14 +48,19 @@ const ALGORITHMS = {
   hmac: ['hmac-sha2-256-etm@openssh.com', 'hmac-sha2-512-etm@openssh.com', 'hmac-sha2-256', 'hmac-sha2-512'],
 };
 
-/** How often a login is attempted, since it may fail briefly. Commands are never retried, because they may have run. */
+/**
+ * How many times an SSH login is attempted after transient failures. Only logins are retried: a command may have run.
+ */
 const MAX_ATTEMPTS = 4;
 
 /** How long to keep retrying a server that refuses logins. OpenSSH does so for 10 to 20 s after a few wrong ones. */
 const REFUSAL_WAIT_MS = 30_000;
 const LONGEST_PAUSE_MS = 3000;
 
-/** Number of logins that may end with wrong keys only. After the third, OpenSSH refuses the address for a while. */
+/**
+ * How many logins may end with the server rejecting every key offered. After the third, OpenSSH blocks the client's
+ * address for a while.
+ */
 const MAX_KEY_ROUNDS = 3;
 
 /**
@@ -86,7 +91,10 @@ interface RetryState {
   waits: number | null;
 }
 
-/** Applies the remedy for a failed login. @throws the error again if it has none */
+/**
+ * Prepares the next attempt after a failed login: asks for a passphrase, skips rejected keys, or waits.
+ * @throws the same error if another attempt would not help
+ */
 async function applyRemedy(error: unknown, login: LoginContext, tries: RetryState): Promise<void> {
   const remedy = error instanceof RetryableLoginError ? error.remedy : null;
   tries.attempts += 1;
@@ -119,11 +127,11 @@ interface LoginContext {
   readonly refused: Set<LoginKey>;
 }
 
-/** Asks for the passphrase. Without it, the next login goes on with other keys. */
+/** Asks the user for a key's passphrase. If none is given, the next login attempt uses the other keys. */
 async function unlock(key: LoginKey, { access, options, keyring }: LoginContext): Promise<void> {
   if (key.publicKey !== null) keyring.accept(key);
   await withDeadline(key.unlock(), {
-    // The prompt has a time limit of its own.
+    // Set no real time limit here, because the passphrase prompt has its own.
     ms: 2 ** 31 - 1,
     late: () => sshCancelledError(access.address),
     stops: [[options.signal, () => sshCancelledError(access.address)]],
@@ -131,8 +139,8 @@ async function unlock(key: LoginKey, { access, options, keyring }: LoginContext)
 }
 
 /**
- * Logs in. TCP doubles its wait each time that it loses the same packet, so a second login starts after half of the
- * time limit, and the first one to succeed counts.
+ * Logs in, and starts a second login in parallel if the first has not finished after half of the time limit. This helps
+ * on a lossy network, where TCP doubles its wait each time that it loses the same packet.
  */
 async function raceTwoLogins(login: LoginContext): Promise<Client> {
   const { options } = login;
@@ -198,7 +206,8 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
   const { host, port, user, address } = access;
   const name = sshHostName(host, port);
   const pin = hostKeyCheckFor(host, port, access.host_key, options.knownHosts);
-  // Offer only keys: the usual first attempt without one costs a round trip, and one of sshd's MaxAuthTries.
+  // Offer keys from the start. The usual first attempt with the method `none` would cost a round trip, and one of
+  // sshd's MaxAuthTries.
   const offer = new KeyOffer(
     user,
     keyring.keysInOrder().filter(key => !refused.has(key)),
@@ -212,7 +221,7 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
     username: user,
     authHandler: () => offer.next(),
     readyTimeout: 0,
-    // A machine that is silent for twice the limit has lost the connection.
+    // Send keepalives, so that the connection counts as lost once the machine has been silent for twice `limitSeconds`.
     keepaliveInterval: options.limitSeconds * 500,
     keepaliveCountMax: 3,
     algorithms: { ...ALGORITHMS, serverHostKey: [...pin.algorithms] } as ConnectConfig['algorithms'] & object,

@@ -13,11 +13,13 @@ import { readSshString, readSshStrings } from './ssh-string.ts';
 export interface LoginKey {
   /** The file that holds it; null for a key in ssh-agent. */
   readonly file: string | null;
-  /** In the binary format of the SSH protocol; null while only the passphrase would show it. */
+  /** The public key in the binary format of the SSH protocol; null if it cannot be read without the passphrase. */
   readonly publicKey: Buffer | null;
-  /** `locked`: the passphrase was not asked for yet. `closed`: the right passphrase was not given. */
+  /**
+   * `open`: the key is usable. `locked`: its passphrase was not asked for yet. `closed`: the right one was not given.
+   */
   readonly state: 'open' | 'locked' | 'closed';
-  /** Texts that no output may show. */
+  /** The private key's text and its passphrase, which must be masked in all output. */
   readonly secrets: readonly string[];
   /** Offers the key to a machine. Calls `accepted` if the machine knows the key but its passphrase is still missing. */
   login(username: string, accepted: () => void): AnyAuthMethod;
@@ -54,7 +56,7 @@ function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
 /** Whether ssh2 can log in with a key of this kind: it cannot with certificates and security keys. */
 export const isSupportedKey = (publicKey: Buffer): boolean => !(ssh2.utils.parseKey(publicKey) instanceof Error);
 
-/** A key in ssh-agent. The agent signs, so this program never sees the private half. */
+/** Returns a login key that is held by ssh-agent. The agent signs, so this program never sees the private key. */
 export function agentKey(socket: string, publicKey: Buffer): LoginKey {
   const agent = ssh2.createAgent(socket);
   const sign: Sign = (data, options, done) => agent.sign(publicKey, data, options, done);
@@ -130,10 +132,15 @@ export class FileKey implements LoginKey {
   }
 }
 
-/** A forwarded agent whose connection has died may accept a request and never answer it. */
+/**
+ * How long to wait for ssh-agent. A forwarded agent whose connection has died may accept a request and never answer.
+ */
 const AGENT_TIMEOUT_MS = 3000;
 
-/** SSH_AGENTC_REQUEST_IDENTITIES and SSH_AGENT_IDENTITIES_ANSWER of draft-ietf-sshm-ssh-agent. */
+/**
+ * The ssh-agent message types that ask for the list of keys and return it: SSH_AGENTC_REQUEST_IDENTITIES and
+ * SSH_AGENT_IDENTITIES_ANSWER in draft-ietf-sshm-ssh-agent.
+ */
 const [ASK, ANSWER] = [11, 12];
 
 /**
@@ -156,7 +163,7 @@ export function listAgentKeys(socketPath: string): Promise<readonly Buffer[]> {
   }).finally(() => socket.destroy());
 }
 
-/** The answer holds its type, the number of keys, and then a key and a comment for each of them. */
+/** Extracts the public keys from ssh-agent's list: a type byte, the number of keys, then each key and its comment. */
 function parseIdentities(answer: Buffer): readonly Buffer[] {
   const strings = answer[0] === ANSWER ? readSshStrings(answer, 5) : null;
   return (strings ?? []).filter((_, index) => index % 2 === 0);

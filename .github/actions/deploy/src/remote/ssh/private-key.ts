@@ -101,8 +101,9 @@ function parsePrivateKey(given: string, passphrase: string | null): ParsedKey {
 const WHOLE_KEY = /(-----BEGIN [A-Z ]+-----)(.*?)(-----END [A-Z ]+-----)/s;
 
 /**
- * Repairs what pasting and saving do to a key: other line ends, `\n` written out, quotes or a variable's name around
- * it, indentation, base64 or UTF-16 around the file, blanks for newlines, dashes that a word processor joined.
+ * Repairs the text of a private key that was damaged by pasting or saving. It handles other line ends, a literal `\n`,
+ * surrounding quotes or a variable name, indentation, base64 or UTF-16 encoding, spaces in place of line breaks, and
+ * dashes that a word processor has joined.
  */
 function repairPastedKey(given: string): string {
   const text = decodeIfBase64(plainText(given));
@@ -113,7 +114,8 @@ function repairPastedKey(given: string): string {
 }
 
 /**
- * Removes the NULs of UTF-16 that was read as UTF-8, and resolves escapes such as `\n`: no real key has a backslash.
+ * Cleans up the text of a pasted key: removes the NULs of UTF-16 that was read as UTF-8, and resolves escapes such as
+ * `\n`. That is safe because a real key contains no backslash.
  */
 const plainText = (given: string): string =>
   normalizeToAscii(given)

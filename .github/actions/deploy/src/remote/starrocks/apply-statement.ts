@@ -23,7 +23,9 @@ import { SqlFailure, type SqlFault } from './sql-failure.ts';
 /** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */
 type PersistentStatement = Exclude<SqlStatement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
 
-/** The retries of a leadership handover, which takes up to 3 s (measured by StarRocks' developers). */
+/**
+ * The retry policy for moving the leader role to another FE, which takes up to 3 s according to StarRocks' developers.
+ */
 const HANDOVER_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
 
 /**
@@ -49,7 +51,7 @@ export async function applyStatement(
       return false;
     });
     if (wasDone) return sent ? 'done' : 'already';
-    // Log in again, because only a new login shows whether a user has the password.
+    // Check the result in a new login, because only a login shows whether a password or a user was really set.
     if (await withFeLogin(access, session => isDone(session, access, statement, true))) return 'done';
     if (isLate()) throw statement.kind === 'moveBackend' ? backendNotMovedError(statement) : noEffectError(statement);
     return RETRY_AGAIN;
@@ -57,8 +59,8 @@ export async function applyStatement(
 }
 
 /**
- * Asks the leader to hand over to a follower. Never fails, because a leader that stops without it costs only an
- * election. Clusters with shared data do not have the statement.
+ * Asks the leader FE to transfer its role to a follower before it stops. Failures are ignored, because a leader that
+ * just stops costs only an election. Shared-data clusters do not support the statement.
  */
 export async function handLeadershipOver(
   access: SqlAccess,
@@ -116,10 +118,11 @@ async function isDone(
   const { sql } = session;
   switch (statement.kind) {
     case 'setSwitches':
-      // The values of this FE say nothing about the others, so the statement is sent at least once.
+      // This FE's values do not show whether the other FEs have them, so the statement must have been sent at least
+      // once.
       return accepted && areUpgradeSettingsEqual(await readUpgradeSettings(sql), statement.switches);
     case 'createImage':
-      // No SHOW statement shows an image; the operation that needs its files waits for them.
+      // No SHOW statement confirms a new metadata image. The later operation that needs its files waits for them.
       return accepted;
     case 'addFollower':
     case 'addObserver':
@@ -199,8 +202,9 @@ export function backendAddressSteps({ host, to }: MoveBackendStatement): readonl
 }
 
 /**
- * Gives a BE the new address of its machine. The statement has no port: each call changes one BE of that address.
- * @throws DeployError E_ADDRESS_MOVED, with the statement for a host name, if StarRocks refuses the address
+ * Changes the address under which a BE is registered. StarRocks' statement names no port, so each call changes only one
+ * of the BEs at the old address.
+ * @throws DeployError E_ADDRESS_MOVED if StarRocks refuses the address; its hint suggests a host name instead
  */
 async function moveBackend(sql: SqlConnection, move: MoveBackendStatement): Promise<void> {
   const addresses = backendAddressSteps(move);
@@ -220,7 +224,10 @@ async function moveBackend(sql: SqlConnection, move: MoveBackendStatement): Prom
 
 const REFUSALS: ReadonlySet<SqlFault> = new Set(['refused', 'already-exists']);
 
-/** @param answer what StarRocks says; absent if it reports no error, and SHOW does not show the change */
+/**
+ * Returns the error for a BE whose registered address could not be changed.
+ * @param answer StarRocks' error message; absent if it reported none, but SHOW BACKENDS does not show the change
+ */
 const backendNotMovedError = (
   { host, port, to }: MoveBackendStatement,
   answer = 'SHOW BACKENDS does not show it',

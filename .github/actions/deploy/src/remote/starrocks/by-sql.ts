@@ -12,17 +12,20 @@ import { SqlFailure } from './sql-failure.ts';
 import { readVolume, writeVolume } from './storage-volume.ts';
 
 /**
- * Statements whose effect the cluster keeps in its metadata. Live settings are the exception: see `applyLiveSettings`.
+ * The statements that set something that StarRocks stores in its metadata, such as a password or a global variable.
+ * Settings of running nodes are not stored, and go through `applyLiveSettings` instead.
  */
 type StoredStatement = Exclude<SqlEntryStatement, { readonly kind: 'setSettings' }>;
 
-/** The storage volume and the global variables that an observation reads besides the lists of FEs and BEs. */
+/**
+ * Names the storage volume and the global variables to read from a cluster, in addition to its lists of FEs and BEs.
+ */
 export interface DeclaredSqlStateToRead extends Pick<SqlAccess, 'volume'> {
   /** Names of global variables. */
   readonly variables?: readonly string[];
 }
 
-/** Reads and applies one entry of planner/world/by-sql/table.ts. */
+/** How one kind of SQL-managed state is read, checked and set. planner/world/by-sql/table.ts lists the kinds. */
 interface StatementHandler<S> {
   /** Reads the current state from StarRocks. Absent if the login, SHOW FRONTENDS or SHOW BACKENDS already shows it. */
   read?(session: SqlLogin, wanted: DeclaredSqlStateToRead): Promise<Partial<ClusterRows>>;

@@ -22,20 +22,20 @@ export interface SqlConnection {
    * @throws SqlFailure; a connection that timed out or was cut stays closed
    */
   query(sql: string): Promise<SqlRow[]>;
-  /** A statement that is still waiting for its answer fails. */
+  /** Closes the connection. A statement that is still waiting for its answer fails. */
   close(): void;
 }
 
 /** A connection that also takes any statement that a user types, and streams its rows. */
 export interface InteractiveSqlConnection extends SqlConnection {
-  /** For KILL QUERY on the same FE. */
+  /** The connection's id on its FE, which KILL QUERY needs. */
   readonly id: number;
   readonly isClosed: () => boolean;
-  /** @throws StatementError, SqlFailure */
+  /** Runs a statement without a time limit, and streams its rows. @throws StatementError, SqlFailure */
   answer(sql: string): Promise<StatementResult>;
 }
 
-/** The user that an error names, and the secrets that it must not contain. */
+/** What is needed to word a SQL error: the user to name in its hint, and the secrets to mask in its message. */
 interface ErrorContext {
   readonly user: string;
   readonly secrets: readonly string[];
@@ -112,7 +112,7 @@ export async function logInOverStream(
     stream,
     user,
     ...(password === null ? {} : { password }),
-    // SSH has proved which machine this is, and the certificates of FEs are often self-signed.
+    // Do not verify the FE's certificate: it is often self-signed, and SSH has already authenticated the machine.
     ...(transport === 'tls' && { ssl: { rejectUnauthorized: false } }),
     connectTimeout: 0,
     dateStrings: true,
@@ -124,7 +124,7 @@ export async function logInOverStream(
     connection.destroy();
     // mysql2 only half-closes the stream, so an FE that hangs would keep the channel for ever.
     stream.destroy();
-    // mysql2 never settles the pending query, whose timer would keep the process alive.
+    // Fail any pending query: mysql2 would never settle it, and its timeout timer would keep the process alive.
     closed.abort();
   };
   // A channel may end without closing, and mysql2 would wait for its answer for ever.
@@ -157,8 +157,8 @@ export async function logInOverStream(
 }
 
 /**
- * Logs in, with TLS if the FE refuses plain text (`ssl_force_secure_transport`), which it says before it looks at the
- * password.
+ * Logs in to an FE. Tries plain text first, and TLS if the FE demands it (`ssl_force_secure_transport`); the FE says so
+ * before it checks the password.
  * @param connect opens a new stream to the FE's query_port
  * @throws SqlFailure, or the error of `connect`
  */
@@ -190,11 +190,11 @@ export interface StatementResult {
   readonly columns: readonly string[] | null;
   /** Rows that the statement has changed. */
   readonly affected: number;
-  /** Streamed: rows arrive only as fast as the caller reads them. @throws StatementError, SqlFailure */
+  /** The result rows, which are fetched only as fast as the caller reads them. @throws StatementError, SqlFailure */
   readonly rows: AsyncIterable<readonly SqlValue[]>;
 }
 
-/** StarRocks refuses a statement, in its own words. */
+/** StarRocks rejected a statement that the user typed. The message has the format of the `mysql` client. */
 export class StatementError extends Error {
   constructor(number: number, state: string, message: string) {
     super(`ERROR ${number} (${state}): ${message}`);
@@ -227,7 +227,7 @@ function streamStatement(
     const query = connection.query({
       sql,
       rowsAsArray: true,
-      // Types would round large ids and shift times into the runner's time zone.
+      // Read all values as text: converting them would round large ids and shift times into the local time zone.
       typeCast: (field: { string(): SqlValue }) => field.string(),
     });
     // An error may still come when nobody reads the rows any more.

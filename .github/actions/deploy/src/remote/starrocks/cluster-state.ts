@@ -23,9 +23,9 @@ import { parseMembersInUtc, SESSION_IN_UTC, withTabletReportTimes } from './time
 /** A machine, with a function that opens streams through its SSH connection. */
 export interface MachineRoute {
   readonly address: string;
-  /** Its clock minus the runner's, in milliseconds. */
+  /** How far the machine's clock is ahead of the clock of the machine that runs this program, in milliseconds. */
   readonly clock_skew_ms: number;
-  /** @throws if the port is closed or the connection does not forward */
+  /** Opens a TCP stream from that machine. @throws if the port is closed or the SSH server does not forward */
   readonly forward: (host: string, port: number) => Promise<Duplex>;
 }
 
@@ -73,11 +73,11 @@ export async function observeCluster(
 }
 
 /**
- * Asks the other followers for their leader. A leader that is cut off from them still shows itself as the leader and
- * every node as alive, until a write fails after 10 s or more (bdbje_replica_ack_timeout_second). A restart in that
- * time could take the majority from the new leader.
- * @returns the rows, with each FE marked as not alive that answers but names another leader or none
- * @throws SqlFailure if no majority is left without these FEs
+ * Checks that the other followers name the same leader as `rows`. A leader that is cut off from them still shows itself
+ * as the leader and every node as alive, until a write fails after 10 s or more (bdbje_replica_ack_timeout_second).
+ * Restarting an FE on that wrong picture could cost the new leader its majority.
+ * @returns the rows, in which an FE is marked as not alive if it answers but names another leader or none
+ * @throws SqlFailure if the remaining followers are no majority
  */
 async function confirmLeader(
   rows: ClusterRows,
@@ -132,9 +132,9 @@ const HEALTH_PATHS = {
 } as const;
 
 /**
- * Checks whether a node itself answers. FE, and the proxies in front of them: `SELECT 1`. All others: a GET of
- * `HEALTH_PATHS`. A closed port gives false; silence within the limit, or a machine that cannot be reached, gives
- * unknown. Says nothing about quorum: an FE that lost its leader still answers (seen).
+ * Checks whether a node responds: with `SELECT 1` for an FE or a proxy in front of FEs, and with a GET of
+ * `HEALTH_PATHS` for all others. Returns false if the port is closed, and unknown after a timeout or if the machine
+ * cannot be reached. An FE that has lost its leader still responds, so this says nothing about the majority.
  */
 export async function probeNode(
   kind: 'fe' | ToolKind | keyof typeof HEALTH_PATHS,
@@ -157,7 +157,10 @@ export async function probeNode(
   }
 }
 
-/** Returns the access to one FE for long work: the time limit holds for each statement, and not for all together. */
+/**
+ * Returns the settings for SQL connections to one FE, for long tasks: the time limit applies to each statement, not to
+ * the task as a whole.
+ */
 export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQueryOptions): SqlAccess {
   const { query_port, user, password, timeoutMs, volume } = options;
   const connect = () =>
@@ -183,7 +186,7 @@ export const queryFeOrNull = <T>(
   work: (sql: SqlConnection) => Promise<T>,
 ): Promise<T | null> => withFeConnection(ask, options, work).catch(() => null);
 
-/** Like `withFeConnection`, but returns the reason instead of an error. */
+/** Runs `work` over a new connection to one FE. If that fails, returns an `unknown` value with the reason. */
 export const queryFeOrUnknown = <T>(
   ask: MachineRoute,
   options: FeQueryOptions,
@@ -195,7 +198,10 @@ class SshRouteError extends Error {}
 
 type Connect = () => Promise<Duplex>;
 
-/** Runs `look` within the time limit, and then closes all streams that it opened, even one that opens later. */
+/**
+ * Runs `look` with a function that opens TCP streams to a node's port through SSH. Enforces the time limit, and closes
+ * all these streams afterwards, even one that finishes opening later.
+ */
 export async function withNodeStreams<T>(
   { address, forward }: MachineRoute,
   port: number,

@@ -6,21 +6,24 @@ import { sessionHasRole } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { WRITE_CHECK_DATABASE } from './write-check-tables.ts';
 
-/** Holds every right of a deploy that can be granted by itself. */
+/**
+ * The StarRocks role that this tool creates for its deploy user. It gets every privilege that a deploy needs except
+ * NODE, which comes only with the built-in role cluster_admin.
+ */
 const ROLE = 'starrocks_ha';
 
-/** The user for deploys that root is to create. */
+/** The StarRocks user that is created for deploys, so that they need not log in as root. */
 interface NewUser {
   readonly user: string;
-  /** As CREATE USER takes it: `BY '…'`, or with a hash. */
+  /** The text after IDENTIFIED in CREATE USER: `BY '…'`, or a clause with a password hash. */
   readonly identified: string;
   /** Whether the cluster keeps its data on object storage. */
   readonly isShared: boolean;
 }
 
 /**
- * Returns the statements by which root creates a user with only the rights that a deploy needs. The user is the last
- * thing that they create, so they can be sent again if a run was killed between them.
+ * Returns the statements with which root creates a user that has only the privileges that a deploy needs. CREATE USER
+ * comes last, so that a run that was killed halfway can safely send all of them again.
  */
 export const createUserStatements = ({ user, identified, isShared }: NewUser): string[] => [
   `CREATE ROLE IF NOT EXISTS ${ROLE}`,
@@ -54,13 +57,14 @@ export async function createDeployUser(
 }
 
 /**
- * Checks in advance the rights that a deploy would otherwise miss in the middle of its work.
+ * Checks that the StarRocks user has the privileges OPERATE and NODE, so that a deploy does not fail halfway.
  * @throws SqlFailure E_SQL_PRIVILEGE with the statement that grants what is missing
  */
 export async function checkDeployRights(sql: SqlConnection, user: string): Promise<void> {
-  // This needs OPERATE, and SHOW FRONTENDS does not.
+  // Test the privilege OPERATE with a statement that needs it; SHOW FRONTENDS works without it.
   await sql.query(LEADER_PROBE_SQL);
-  // Only these roles have NODE. It cannot be tested directly, because every statement that needs it changes something.
+  // Test the privilege NODE by the only two roles that have it, because every statement that needs it changes
+  // something.
   const roles = await sql.query("SELECT is_role_in_session('cluster_admin'), is_role_in_session('root')");
   if (sessionHasRole(roles)) return;
   throw new SqlFailure('no-privilege', `The StarRocks user ${user} may not add or remove nodes.`, user);

@@ -41,14 +41,15 @@ export async function readGlobalVariables(sql: SqlConnection): Promise<ReadonlyM
   return parseGlobalVariables(await sql.query(SHOW_GLOBAL_VARIABLES), await sql.query(SHOW_VERBOSE_VARIABLES));
 }
 
-/** @param value null for the default */
+/** Returns the SET GLOBAL statement for a variable. @param value null to restore the default */
 export function setGlobalStatement(name: string, value: string | null): string {
   const wanted = value ?? VARIABLES_SET_BY_NEW_CLUSTER.get(name);
   return `SET GLOBAL ${sqlName(name)} = ${wanted === undefined ? 'DEFAULT' : sqlLiteral(wanted)}`;
 }
 
 /**
- * Sets global variables and reads them back: all, or none. One statement for all of them may end halfway (seen).
+ * Sets global variables and reads them back. If StarRocks refuses one, restores those already set. Each gets its own
+ * statement, because StarRocks may apply only part of a statement that sets several.
  * @throws DeployError E_VARIABLE
  */
 export async function setGlobalVariables(sql: SqlConnection, { values }: SetVariablesStatement): Promise<void> {
@@ -66,7 +67,8 @@ export async function setGlobalVariables(sql: SqlConnection, { values }: SetVari
       Object.entries(values).find(([one, wanted]) => !variableHasValue(one, after.get(one), wanted)) ?? [];
     if (name !== undefined) throw shownDifferentlyError(name, value ?? 'DEFAULT', after.get(name)?.value ?? '');
   } catch (error) {
-    // A failed connection says nothing about the values, and the caller tries again.
+    // Do not roll back after a connection or privilege error: the values may be fine, and the caller decides whether to
+    // retry.
     if (error instanceof SqlFailure) throw error;
     for (const name of changed) await sql.query(setGlobalStatement(name, before.get(name)?.value ?? null));
     throw error;

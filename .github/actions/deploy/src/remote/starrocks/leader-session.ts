@@ -9,11 +9,11 @@ import { connectToAny, RETRY_AGAIN, withRetries } from './retry.ts';
 import { errorMessageAsClause, isTransientFailure, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
-/** The FEs of a cluster, and how a command in a terminal reaches their machines. */
+/** The addresses of a cluster's FEs, with a function that opens a route to the machine of each. */
 export interface FeRoutes {
   readonly addresses: readonly string[];
   readonly query_port: number;
-  /** @throws DeployError if the machine cannot be reached */
+  /** Returns a route to the machine at this address. @throws DeployError if it cannot be reached */
   readonly to: (address: string) => Promise<MachineRoute>;
 }
 
@@ -23,7 +23,9 @@ export interface LeaderSessionOptions extends SqlAccount {
   readonly timeoutMs: number;
   /** How long to wait for an election, in milliseconds. */
   readonly patienceMs: number;
-  /** If no FE leads in time, connect to any FE instead of failing: it still shows what it remembers. */
+  /**
+   * Whether to connect to any FE if no leader is found in time, instead of failing. Such an FE may show outdated data.
+   */
   readonly takesAny: boolean;
   readonly say: (text: string) => void;
 }
@@ -33,13 +35,15 @@ interface FeConnection {
   readonly ask: MachineRoute;
 }
 
-/** How long to wait for the other machines after the first is reached, because their FEs confirm the leader. */
+/**
+ * After the first FE's machine is reached, how long to wait for the others. Their FEs are needed to confirm the leader.
+ */
 const OTHER_MACHINES_WAIT_MS = 1000;
 const PAUSE_MS = 1000;
 /** How long StarRocks may take to end a statement. */
 const CANCEL_MS = 5000;
 
-/** Matches statements that change only the session. Each new connection gets them again. */
+/** Matches statements that change only the session, such as USE and SET. They are replayed after a reconnect. */
 const SESSION_SETTING = /^\s*(use\b|set\s+(?!global\b|persist\b|password\b|property\b|default\b|@@global))/i;
 
 /** The session of the `sql` command. It connects to the leader, and finds the new one if its connection ends. */
@@ -67,13 +71,13 @@ export class LeaderSession {
     return this.#options.user;
   }
 
-  /** Logs in unless that is done. @throws DeployError */
+  /** Returns the connection to the leader, and logs in first if there is no open one. @throws DeployError */
   connect(): Promise<InteractiveSqlConnection> {
     if (this.#session.connection?.isClosed() === true) this.#session.disconnect();
     return this.#session.connect();
   }
 
-  /** @throws StatementError in StarRocks' words, or DeployError */
+  /** Runs a statement that the user has typed. @throws StatementError if StarRocks rejects it, or DeployError */
   async run(statement: string): Promise<StatementResult> {
     await this.connect();
     const answer = await this.#session.once(sql => sql.answer(statement));
@@ -101,7 +105,8 @@ export class LeaderSession {
     const { sql, ask } = await this.#waitForLeader();
     const isFirst = this.#fe === null;
     this.#fe = ask;
-    // A setting may fail now, such as USE of a database that is gone. That must not lock the person out.
+    // Replay the session's USE and SET statements. Ignore failures, such as USE of a dropped database, which must not
+    // keep the user from reconnecting.
     for (const setting of this.#settings) await sql.query(setting).catch(() => undefined);
     if (!isFirst) this.#options.say(`Connected again, to ${ask.address}.`);
     return sql;
@@ -137,7 +142,8 @@ export class LeaderSession {
    * @throws SqlFailure if it refuses the login
    */
   async #leader(address: string, asks: readonly MachineRoute[]): Promise<FeConnection | string> {
-    // The leader may be known only by a name, which the other machines can resolve.
+    // If the leader's machine was not reached under this address, which may be a host name, tunnel through another
+    // machine.
     const [asked] = asks;
     const ask = asks.find(one => one.address === address) ?? (asked && { ...asked, address });
     if (ask === undefined) return 'no FE was reached';
@@ -149,7 +155,7 @@ export class LeaderSession {
     }
   }
 
-  /** @throws DeployError if the password is wrong */
+  /** Asks the FEs which one leads, or why none does. @throws DeployError if the password is wrong */
   async #rows(asks: readonly MachineRoute[]): Promise<{ leader: string | null; why: string } | 'may not look'> {
     const { ways, user, password, timeoutMs } = this.#options;
     try {
@@ -174,7 +180,7 @@ export class LeaderSession {
     const connect = () =>
       withDeadline(ask.forward(ask.address, ways.query_port), { ms: timeoutMs, late: () => closed('no answer') }).catch(
         error => {
-          // ssh2 has errors of its own for a closed port.
+          // Wrap other errors, such as the one that ssh2 throws for a closed port, in a SqlFailure.
           throw error instanceof DeployError ? error : closed(error instanceof Error ? error.message : error);
         },
       );
@@ -191,7 +197,10 @@ export class LeaderSession {
   }
 }
 
-/** Returns the FEs whose machines answer soon after the first one. @throws DeployError if none is reached */
+/**
+ * Connects to the machines of all FEs, and returns routes to those that answer within a second of the first.
+ * @throws DeployError if none is reached
+ */
 export async function reachableFes({ addresses, to }: FeRoutes): Promise<readonly MachineRoute[]> {
   const asks: MachineRoute[] = [];
   const failures: DeployError[] = [];

@@ -91,7 +91,9 @@ export class LiveCluster {
   readonly #options: FeQueryOptions & { readonly http_port: number };
   /** Every FE that has led during this run. */
   readonly #led = new Set<string>();
-  /** Cache of the tables with more replicas than BEs that stay; null until an FE has listed them. */
+  /**
+   * The cached list of tables that have more replicas than there will be BEs after this deploy; null until it is read.
+   */
   #wide: readonly HighReplicaTable[] | null = null;
   /** The address of each host name under which a node is registered; null for a name that could not be resolved. */
   readonly #names = new Map<string, string | null>();
@@ -141,7 +143,8 @@ export class LiveCluster {
   }
 
   /**
-   * Looks up the names of nodes that are registered otherwise than declared, on the machine of the FE that answered.
+   * Resolves host names if a node is registered under an address that cluster.yaml does not have, to tell whether both
+   * mean the same machine. The look-up runs on the machine of the FE that answered.
    */
   async #namesIn({ asked, frontends, backends }: ClusterRows): Promise<Pick<ClusterRows, 'names'>> {
     const declared = new Set(this.#desired.hosts.map(({ address }) => address));
@@ -158,8 +161,8 @@ export class LiveCluster {
   }
 
   /**
-   * Adds the facts that need a statement for every table. These are expensive, so they are read only while a BE lacks
-   * some of its data, and once if a BE leaves.
+   * Adds facts about table replicas to the cluster's state. They need one statement for every table, so they are read
+   * only while a BE has lost some of its data, and once if a BE is to be removed.
    */
   async withTableFacts(cluster: World['cluster'], machines: World['hosts']): Promise<World['cluster']> {
     if (!cluster.known) return cluster;
@@ -211,9 +214,9 @@ export class LiveCluster {
   }
 
   /**
-   * Checks for each keepalived on these machines whether it can take the virtual address, and whether its machine
-   * reaches the cluster there. The second check fails in a network that lets no address move.
-   * @param machines as they are now
+   * Checks for each keepalived on these machines that it can take the virtual IP address, and that its machine reaches
+   * the cluster at that address. The second check fails in networks that do not let an address move between machines.
+   * @param machines the current state of the machines
    */
   async probeKeepalived(hosts: readonly CompiledHost[], machines: World['hosts']): Promise<World['answers']> {
     const found = placementsOf(hosts).tools.flatMap(({ host, service: { moving_address: address, port }, key }) => {
@@ -315,8 +318,8 @@ export class LiveCluster {
   }
 
   /**
-   * Returns an FE for a query that the BEs run; unknown while a BE is silent. The query would hang then, and an FE that
-   * loses such a client accepts no other for 40 s (seen).
+   * Returns a route to an FE for a query that runs on the BEs; unknown while a BE does not respond. Such a query would
+   * hang, and an FE whose client gives up on it was seen to accept no other client for 40 s.
    */
   #wayToBackends(world: World): Known<MachineRoute> {
     const silent = allBackends(readOnlyView(this.#desired, world)).find(
@@ -367,7 +370,7 @@ export class LiveCluster {
     return ask === undefined ? [] : observeBeSettings(ask, names, this.#options);
   }
 
-  /** @throws DeployError E_NO_FE, or that of the statement */
+  /** Carries out one planned SQL step on the cluster. @throws DeployError E_NO_FE, or the error of the statement */
   async apply(statement: SqlStatement, watcher?: OperationWatcher): Promise<void> {
     const rows = await this.readRows({ hosts: {}, cluster: unknown('') });
     const leader = rows.known ? (rows.value.leader ?? rows.value.asked) : null;
@@ -379,7 +382,7 @@ export class LiveCluster {
       };
       return this.loadWaits.wait(read, watcher);
     }
-    // An FE shows only its own settings.
+    // Send FE settings to that FE itself and not to the leader, because each FE shows only its own settings.
     const isOfFe = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';
     const asked = isOfFe ? statement.node.host : leader;
     const asks = this.frontends();
@@ -402,7 +405,7 @@ export class LiveCluster {
     }
   }
 
-  /** Asks the node of this statement whether it answers, and the leader for its row. */
+  /** Returns the health of the node whose settings are being changed: whether it responds, and its row in SHOW. */
   async #healthOf({ node, service }: SetSettingsStatement, before: World['cluster']): Promise<NodeHealth> {
     const hosts = this.#desired.hosts.filter(({ address }) => address === node.host);
     const [cluster, answers] = await Promise.all([
@@ -416,14 +419,15 @@ export class LiveCluster {
   async #changeBlacklists({ kind, frontends, ...node }: BlacklistStatement, rows: World['cluster']): Promise<void> {
     if (!rows.known) throw noFeError();
     const row = rows.value.backends.find(one => isBackendAt(one, node));
-    // An FE forgets the entry of a BE that was dropped.
+    // A BE that is no longer registered needs no change: FEs drop it from their blacklists themselves.
     if (row === undefined) return;
     const changes = frontends.map(address => {
       const ask = this.#ways.ask(address);
       if (ask === undefined) return Promise.reject(noFeError());
       return changeBlacklist(ask, row, kind === 'addToBlacklist' ? 'add' : 'remove', this.#options);
     });
-    // A failure must not end the step while another FE may still add an entry.
+    // Wait for all FEs before throwing the first failure, so that no FE adds a blacklist entry after this step has
+    // ended.
     await Promise.allSettled(changes);
     await Promise.all(changes);
   }

@@ -16,15 +16,17 @@ import { SqlFailure } from './sql-failure.ts';
 type SettingMap = ReadonlyMap<string, string>;
 
 interface SettingAccess extends SqlAccess {
-  /** Tries to give settings to this FE alone. Those that it lacks afterwards go by SQL, and reach all FEs. */
+  /**
+   * Tries to apply settings to this FE alone. Any that it still lacks afterwards are set by SQL, which reaches all FEs.
+   */
   readonly setAlone?: (values: SetSettingsStatement['settings']) => Promise<void>;
 }
 
 /** Records the changes to a node so far, also those of a failed attempt, so that they can be undone. */
 interface AppliedSettings {
-  /** The values that the node had before. */
+  /** The old values of the changed settings, by name. */
   readonly before: Record<string, string>;
-  /** Whether any value went by SQL. */
+  /** Whether any setting was applied by SQL. For an FE, this means that all other FEs received it too. */
   bySql: boolean;
 }
 
@@ -67,7 +69,7 @@ export async function applyLiveSettings(
 
 /** How settings of one node are read and set. */
 interface SettingStatements {
-  /** @param names of settings that the node should have */
+  /** Reads the node's current values of these settings. */
   readonly read: (names: readonly string[]) => Promise<SettingMap>;
   readonly setting: (name: string, value: string) => string;
 }
@@ -190,15 +192,15 @@ export type NodeHealth = Pick<ClusterNode, 'row' | 'answers'>;
 
 export interface SettingsHealthWatch {
   readonly access: SettingAccess;
-  /** The other FEs, which get the values too if these are sent to an FE by SQL. */
+  /** The other FEs. An FE setting that is applied by SQL reaches them too, so a rollback must include them. */
   readonly otherFes: readonly SqlAccess[];
   readonly look: () => Promise<NodeHealth>;
-  /** Limits the wait for the heartbeats, and that for a node that has failed. */
+  /** How long to watch the node's heartbeats after the change, and how long to wait for a failed node to recover. */
   readonly patience: RetryPolicy;
   readonly progress?: ((text: string) => void) | undefined;
 }
 
-/** Heartbeats for which a node must stay healthy. The leader sends one every 5 s. */
+/** For how many heartbeats a node must stay healthy after a change of settings. The leader sends one every 5 s. */
 const HEARTBEATS = 3;
 
 const NO_RETRY: RetryPolicy = { limitMs: 0, pauseMs: 0 };
@@ -229,8 +231,8 @@ export async function applySettingsWithRollback(
 }
 
 /**
- * Applies the settings without a retry. A value may crash the node before it answers, and must then not be sent again
- * or be applied by a restart.
+ * Applies settings to a node in a single attempt, and returns whether that worked. A bad value may crash the node
+ * before it answers, and must then neither be sent again nor be applied by a restart.
  */
 async function applyOnce(
   statement: SetSettingsStatement,
@@ -255,7 +257,10 @@ async function* pollHealth({ look, patience }: SettingsHealthWatch): AsyncGenera
   } while (performance.now() < end);
 }
 
-/** Returns a phrase such as `stopped answering`; null if the node has stayed healthy. */
+/**
+ * Watches a node after a change of settings. Returns what went wrong, as a phrase such as `stopped answering`; null if
+ * the node has stayed healthy.
+ */
 async function watchForHarm(first: NodeHealth, trial: SettingsHealthWatch): Promise<string | null> {
   const heard = new Set<string | null>();
   let started = first.row && reportedStartTime(first.row);
@@ -273,7 +278,7 @@ async function watchForHarm(first: NodeHealth, trial: SettingsHealthWatch): Prom
   return `was not seen well for ${HEARTBEATS} heartbeats within ${trial.patience.limitMs / 1000} s`;
 }
 
-/** Returns whether the node works with its old values again. */
+/** Gives a node its old settings back as soon as it responds, and returns whether it is healthy again. */
 async function restoreOldValues(back: SetSettingsStatement, trial: SettingsHealthWatch): Promise<boolean> {
   const heard = new Set<string | null>();
   let hasOldValues = false;

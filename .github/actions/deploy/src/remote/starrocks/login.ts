@@ -113,6 +113,6 @@ const passwordWrongError = (user: string) =>
     }`,
   });
 
-/** Returns true if only another password helps; the answer is the same on every FE of a cluster. */
+/** Whether a login failed because the password is wrong or missing. Trying another FE of the cluster would not help. */
 export const isPasswordError = (error: unknown): error is DeployError =>
   error instanceof DeployError && /^E_PASSWORD_/.test(error.problem.code);

@@ -20,7 +20,10 @@ function refuseValue(what: string, value: string): never {
   });
 }
 
-/** @throws DeployError E_SQL_VALUE for text that could leave the quotes of a statement */
+/**
+ * Checks that a text is a machine address, so that it can be put into a statement without SQL injection.
+ * @throws DeployError E_SQL_VALUE
+ */
 export function checkSqlAddress(text: string): void {
   if (!isMachineAddress(text)) refuseValue('the address of a machine', text);
 }
@@ -59,7 +62,8 @@ const COMMANDS: Readonly<Record<Exclude<NodeStatement['kind'], 'setLocation'>, s
 };
 
 /**
- * Returns the SQL text of a statement about one node. A list of nodes would stay half done if one of them failed.
+ * Returns the SQL text of a statement about one node. StarRocks also accepts lists of nodes, but would leave such a
+ * statement half done if one node failed.
  * @throws DeployError E_SQL_VALUE for an invalid address, port or label
  */
 export function nodeStatementText(statement: NodeStatement): string {

@@ -28,13 +28,13 @@ interface StorageRequest {
   readonly url: URL;
   readonly body?: string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
-  /** null: without a signature. */
+  /** The keys that sign the request; null to send it unsigned. */
   readonly keys: StorageKeys | null;
   /** For which service of AWS the signature is; `s3` by default. */
   readonly service?: 'sts';
 }
 
-/** Object storage, as one machine reaches it. */
+/** A client for an object storage service. Its connections are tunnelled through one of the cluster's machines. */
 export interface StorageService {
   readonly endpoint: URL;
   /** Opens a connection to the endpoint, and sends nothing. */
@@ -45,7 +45,7 @@ export interface StorageService {
 export interface StorageOptions {
   /** The key of cluster.yaml that describes the storage. */
   readonly key: 'shared_data' | 'backup';
-  /** For all requests together, in milliseconds. */
+  /** The time limit for all requests together, in milliseconds. */
   readonly timeoutMs: number;
 }
 
@@ -135,7 +135,8 @@ export function bucketUrls(endpoint: URL, bucket: string): string[] {
 export const objectUrlPath = (name: string): string => `/${name.split('/').map(encodeURIComponent).join('/')}`;
 
 /**
- * Returns the S3 access keys that cluster.yaml names. With an IAM role, they only serve to assume it (`BucketLogin`).
+ * Returns the S3 access keys that cluster.yaml names; null if it names none. If it also names an IAM role, these keys
+ * are used only to assume that role.
  */
 export function storageKeysOf({ properties, secrets }: VolumeSettings): StorageKeys | null {
   const all: Readonly<Record<string, string>> = { ...properties, ...secrets };
@@ -185,12 +186,12 @@ export const isTransientResponse = ({ status, body }: StorageResponse): boolean 
   [408, 429, 500, 502, 503, 504].includes(status) ||
   (status >= 400 && /<Code>(RequestTimeout|Throttling|OperationAborted)</.test(body));
 
-/** Pauses between retries while a person waits for the first result. */
+/** The pauses between retries of a storage request, in milliseconds. They are short because a user is waiting. */
 export const SHORT_RETRY_PAUSES_MS: readonly number[] = [100, 300, 900];
 
 /**
- * Returns `NoSuchBucket: The specified bucket does not exist`. The rest of an S3 error quotes the request, with the
- * key's id.
+ * Returns the code and message of an S3 error, such as `NoSuchBucket: The specified bucket does not exist`. The rest of
+ * the response is left out, because it quotes the request with the access key's id.
  */
 export const storageErrorText = ({ body }: StorageResponse): string =>
   ['Code', 'Message']
@@ -207,7 +208,8 @@ export const iamRoleOf = (settings: VolumeSettings): string | undefined =>
   allProperties(settings)['aws.s3.iam_role_arn'] || undefined;
 
 /**
- * Returns true if StarRocks uses the machines' own credentials. Only this program then uses the keys of cluster.yaml.
+ * Whether StarRocks reaches the bucket with the machines' own AWS credentials, such as an instance profile. Any access
+ * keys in cluster.yaml are then used only by this tool.
  */
 export const usesMachineCredentials = ({ properties }: VolumeSettings): boolean =>
   Object.keys(MACHINE_LOGIN_PROPERTIES).some(name => properties[name] === 'true');
@@ -215,7 +217,10 @@ export const usesMachineCredentials = ({ properties }: VolumeSettings): boolean 
 /** The temporary keys of an IAM role are renewed after this time. They expire after an hour. */
 const RENEWED_AFTER_MS = 30 * 60_000;
 
-/** Logs in to a bucket as StarRocks does with the same keys: directly, or by assuming a role with them. */
+/**
+ * Provides the keys that sign requests to a bucket, as StarRocks gets them: the configured access keys, or temporary
+ * keys from assuming the configured IAM role.
+ */
 export class BucketLogin {
   readonly #settings: VolumeSettings;
   #taken: { readonly keys: StorageKeys; readonly at: number } | null = null;
@@ -238,7 +243,9 @@ export class BucketLogin {
   }
 }
 
-/** AssumeRole of AWS STS, with the properties that StarRocks reads for it (AwsCloudCredential.java). */
+/**
+ * Gets temporary keys for an IAM role from AWS STS, using the same properties as StarRocks (AwsCloudCredential.java).
+ */
 async function assumeRole(
   service: StorageService,
   role: string,

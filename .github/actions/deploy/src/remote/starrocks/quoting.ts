@@ -1,9 +1,11 @@
 import { escapeId, escape as escapeValue } from 'mysql2';
 
-/** Returns a name for a statement, whatever characters it has. Several parts are those of `database.table`. */
+/**
+ * Quotes an identifier for SQL, whatever characters it has. Several parts are joined with dots, as in `database.table`.
+ */
 export const sqlName = (...parts: readonly string[]): string => parts.map(part => escapeId(part, true)).join('.');
 
-/** Returns a text in quotes for a statement, whatever characters it has. */
+/** Quotes a text as a SQL string literal, whatever characters it has. */
 export const sqlLiteral = (text: string): string => escapeValue(text);
 
 /** Returns `'key' = 'value', …`, as PROPERTIES takes it. */

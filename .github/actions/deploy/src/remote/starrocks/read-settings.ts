@@ -14,7 +14,7 @@ export async function readMutableFeSettings(sql: SqlConnection): Promise<Running
     .map(row => ({ name: row['Key'] ?? '', aliases: settingAliasesIn(row), value: row['Value'] ?? '' }));
 }
 
-/** A BE shows this setting under both of its names (config.h). */
+/** A BE setting that StarRocks has renamed. A BE shows it under both names (config.h). */
 const RENAMED_BE_SETTING = {
   name: 'object_storage_request_timeout_ms',
   was: 'starlet_fslib_s3client_request_timeout_ms',
@@ -26,7 +26,10 @@ const SETTING_OF_EVERY_BE = 'tablet_max_versions';
 /** An explicit LIMIT for the query, because a global `sql_select_limit` would otherwise truncate its result. */
 const MAX_ROWS = 1_000_000;
 
-/** A BE has hundreds of settings, so the statement reads only the changed ones and those in `names`. */
+/**
+ * Returns the query for the BE settings that can change at runtime. A BE has hundreds, so it reads only those that
+ * differ from their defaults, and those in `names`.
+ */
 export function mutableBeSettingsStatement(names: readonly string[]): string {
   const list = [SETTING_OF_EVERY_BE, ...names].map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
   return `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema.be_configs WHERE MUTABLE AND (VALUE <> \`DEFAULT\` OR NAME IN (${list})) LIMIT ${MAX_ROWS}`;

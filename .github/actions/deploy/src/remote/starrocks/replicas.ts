@@ -24,7 +24,7 @@ export const digitsOnly = (id: string): string => id.replace(/\D/g, '');
 
 export const showTablesStatement = (databaseId: string): string => `SHOW PROC '/dbs/${digitsOnly(databaseId)}'`;
 
-/** Leaves out views and external tables, which have no tablets. */
+/** Parses the tables of one database from SHOW PROC. Leaves out views and external tables, which have no tablets. */
 export const parseDataTables = (database: string, databaseId: string, rows: readonly SqlRow[]): DataTable[] =>
   rows
     .filter(({ Type: type }) => type === 'OLAP' || type === 'MATERIALIZED_VIEW')
@@ -87,7 +87,8 @@ export function countTabletsAtRiskWithoutBe(backendId: string, rows: readonly Sq
     if (be === backendId) tablet.here = true;
     else if (status === 'OK') tablet.healthy += 1;
   }
-  // With two healthy replicas, one more may fail. A table with two replicas has only one other, which must be healthy.
+  // A tablet is safe if two healthy replicas remain, so that one more may fail. If the table has fewer than three
+  // replicas, one healthy replica is enough.
   const enough = Math.min(2, Math.max(1, wanted - 1));
   return [...tablets.values()].filter(({ here, healthy }) => here && healthy < enough).length;
 }

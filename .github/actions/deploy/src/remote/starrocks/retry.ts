@@ -3,17 +3,17 @@ import { isTransientFailure, SqlFailure } from './sql-failure.ts';
 
 /** When and for how long an attempt is repeated. */
 export interface RetryPolicy {
-  /** No attempt is repeated after this time. With 0 there is only one. */
+  /** How long to keep retrying, in milliseconds. With 0, there is only one attempt. */
   readonly limitMs: number;
   readonly pauseMs: number;
-  /** Decides after each failure within the limit, and may prepare the next attempt. Default: `isTransientFailure`. */
+  /** Decides whether to retry after a failure, and may prepare the next attempt. Default: `isTransientFailure`. */
   readonly shouldRetry?: (error: unknown) => boolean | Promise<boolean>;
 }
 
 /** Retries long enough for a leader election: 2 to 3 s after a stop, 40 to 50 s after a network cut (observed). */
 export const ELECTION_RETRY: RetryPolicy = { limitMs: 90_000, pauseMs: 500 };
 
-/** An attempt returns this if it is to be repeated. */
+/** The value that an attempt returns to make `withRetries` run it again. */
 export const RETRY_AGAIN = Symbol('again');
 
 /**

@@ -21,12 +21,12 @@ export class RowColumns {
     return value;
   }
 
-  /** For columns that some releases do not have. */
+  /** Returns a column's text, or `otherwise` if this release of StarRocks does not have the column. */
   textOr(name: string, otherwise: string): string {
     return this.#values.get(name.toLowerCase()) ?? otherwise;
   }
 
-  /** StarRocks prints an absent value as the word NULL, or as nothing. */
+  /** Returns a column's text; null for an absent value, which StarRocks prints as the word NULL or as nothing. */
   textOrNull(name: string): string | null {
     const value = this.text(name);
     return value === 'NULL' || value === '' ? null : value;
@@ -41,7 +41,7 @@ export class RowColumns {
 
   flag(name: string): boolean {
     const value = this.text(name).toLowerCase();
-    // Any other word would count as false, and the node as dead.
+    // Reject any other word: reading it as false could make a living node look dead.
     if (value !== 'true' && value !== 'false') {
       this.#unreadable(`has ${JSON.stringify(value)} in column ${name}, which is neither true nor false`);
     }
@@ -61,7 +61,10 @@ export class RowColumns {
   }
 }
 
-/** @param what a phrase that says what is wrong with the answer, such as `has no column IP` */
+/**
+ * Returns the error for a SQL result that cannot be parsed.
+ * @param what a phrase that says what is wrong with the result, such as `has no column IP`
+ */
 export const unreadableAnswerError = (statement: string, what: string): DeployError =>
   new DeployError({
     code: 'E_SQL_COLUMNS',
@@ -69,7 +72,7 @@ export const unreadableAnswerError = (statement: string, what: string): DeployEr
     hint: UNSUPPORTED_RELEASE_HINT,
   });
 
-/** The hint for an answer that no known release gives. */
+/** The hint for a SQL result whose format matches no supported release of StarRocks. */
 export const UNSUPPORTED_RELEASE_HINT =
   'This tool supports StarRocks 2.5 to 4.x. If the cluster runs one of these releases, report a bug with its number.';
 

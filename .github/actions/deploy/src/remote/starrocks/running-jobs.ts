@@ -8,8 +8,9 @@ import { SqlFailure } from './sql-failure.ts';
 export type RunningJobs = ReadonlyMap<string, number>;
 
 /**
- * Samples of the leader's metrics (MetricRepo.java). They count the jobs of all databases, so one request is enough for
- * thousands of them. Stream loads and INSERTs are left out: they are short, and on a busy cluster some always run.
+ * Patterns for the lines of the leader's /metrics page that count running jobs (MetricRepo.java). These cover all
+ * databases, so one request is enough. Stream loads and INSERTs are left out: they are short, and on a busy cluster
+ * some always run.
  */
 const JOB_METRICS: readonly (readonly [kind: string, sample: RegExp])[] = [
   ['schema change', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="SCHEMA_CHANGE").*\} (\d+)/],
@@ -47,7 +48,10 @@ export function countJobsInMetrics(metrics: string): RunningJobs {
   return found;
 }
 
-/** Tasks of BEs that belong to a backup or a restore (TTaskType); both begin with snapshots. */
+/**
+ * Maps the types of BE tasks (TTaskType) to the job that they belong to. A restore also begins with MAKE_SNAPSHOT, and
+ * counts as a backup during that phase.
+ */
 const JOB_KIND_BY_TASK: Readonly<Record<string, string>> = {
   MAKE_SNAPSHOT: 'backup',
   UPLOAD: 'backup',
@@ -67,7 +71,8 @@ export async function countRunningBackups(sql: SqlConnection): Promise<ReadonlyM
     ['backup', backups.filter(isJobRunning).length],
     ['restore', restores.filter(isJobRunning).length],
   ]);
-  // A user without REPOSITORY on SYSTEM or EXPORT on a table sees no job, but sees its tasks.
+  // Fall back to the BEs' task counts: a user without REPOSITORY on SYSTEM or EXPORT on a table sees tasks, but no
+  // jobs.
   if (backups.length === 0 && running.get('restore') === 0) {
     const tasks = await sql.query("SHOW PROC '/tasks'");
     for (const { TaskType: type = '', TotalNum: count } of tasks) {
@@ -78,7 +83,7 @@ export async function countRunningBackups(sql: SqlConnection): Promise<ReadonlyM
   return new Map([...running].filter(([, count]) => count > 0));
 }
 
-/** @param job a row of SHOW BACKUP or SHOW RESTORE */
+/** Whether a row of SHOW BACKUP or SHOW RESTORE describes a job that has not ended. */
 export const isJobRunning = (job: SqlRow): boolean => job['State'] !== 'FINISHED' && job['State'] !== 'CANCELLED';
 
 /** Returns the last job of each database; none if the statement fails. */

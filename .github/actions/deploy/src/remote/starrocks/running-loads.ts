@@ -5,13 +5,19 @@ import type { SqlConnection } from './client.ts';
 import { digitsOnly } from './replicas.ts';
 import { noRowsIfGone } from './sql-failure.ts';
 
-/** The states of loads that a run waits for. A committed load has fixed its replicas, and needs only most of them. */
+/**
+ * The transaction states of the loads that a run waits for around a BE's restart. Committed loads need no wait: their
+ * replicas are already chosen, and a majority of them is enough.
+ */
 const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
 
 /** Ids of the open transactions, by the id of their database. Each INSERT and each load is one. */
 export type OpenLoads = ReadonlyMap<string, readonly string[]>;
 
-/** @param databases null for all */
+/**
+ * Reads the ids of all uncommitted load transactions.
+ * @param databases the ids of the databases to read; null for all
+ */
 export async function readOpenLoads(sql: SqlConnection, databases: readonly string[] | null): Promise<OpenLoads> {
   const ids = databases ?? (await sql.query("SHOW PROC '/transactions'")).map(row => row['DbId'] ?? '');
   const found = new Map<string, string[]>();
@@ -28,7 +34,7 @@ export async function readOpenLoads(sql: SqlConnection, databases: readonly stri
   return found;
 }
 
-/** Gets the progress of an operation, and may cancel it. */
+/** Lets the caller of a long operation receive its progress messages (`told`) and cancel it (`signal`). */
 export interface OperationWatcher {
   readonly told?: ((progress: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -42,11 +48,12 @@ interface Timing {
 }
 
 /**
- * Waits for the loads that began before a BE left or came back. A BE itself waits only for those that it coordinates.
+ * Waits for the loads that were already running when a BE was taken out of service or came back. A BE that shuts down
+ * waits only for the loads that it coordinates, not for the others that write to it.
  */
 export class LoadWaiter {
   readonly #timing: Timing;
-  /** Transactions that have outlasted one wait, so that they hold up no second BE. */
+  /** Ids of transactions that were still open when an earlier wait timed out. Waits for other BEs ignore them. */
   readonly #overdue = new Set<string>();
 
   constructor(timing: Timing = { limitMs: BE_STOP_SECONDS * 1000, leastMs: 1000, pollMs: 250 }) {
@@ -58,7 +65,10 @@ export class LoadWaiter {
     return this.#overdue.size;
   }
 
-  /** @param read returns null if the leader does not answer */
+  /**
+   * Waits until the loads that are open now have ended, or the time limit has passed.
+   * @param read reads the open loads; it returns null if the leader does not answer
+   */
   async wait(
     read: (databases: readonly string[] | null) => Promise<OpenLoads | null>,
     { told, signal }: OperationWatcher = {},

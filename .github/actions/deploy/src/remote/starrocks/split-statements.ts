@@ -1,6 +1,6 @@
 export interface TypedStatement {
   readonly sql: string;
-  /** It ends with \G instead of a semicolon: each column gets a line. */
+  /** True if the statement ends with \G instead of a semicolon, which asks for each column on its own line. */
   readonly vertical: boolean;
 }
 
@@ -14,8 +14,8 @@ export interface SplitSqlResult {
 const LETTER = /[\w$\u0080-\uffff]/.source;
 
 /**
- * Comments, quoted texts and names, bodies of functions, ends of statements, and all else, as StarRocks' lexer
- * (StarRocksLex.g4) reads them. A part without an end reaches to the end of the text.
+ * Matches one token of SQL text as StarRocks' lexer (StarRocksLex.g4) reads it: a comment, a quoted string or name, a
+ * function body, a statement terminator, or anything else. An unclosed token runs to the end of the text.
  */
 const PART = new RegExp(
   [
@@ -39,7 +39,7 @@ const PART = new RegExp(
 export function splitStatements(text: string): SplitSqlResult {
   const statements: TypedStatement[] = [];
   let begin = 0;
-  /** The statement up to its last `#` comment, and where it goes on. */
+  /** The current statement so far, without its `#` comments, and the offset in `text` at which the rest begins. */
   let kept = { sql: '', until: 0 };
   let isEmpty = true;
   for (const { 0: part, index, groups } of text.matchAll(PART)) {
@@ -58,7 +58,7 @@ export function splitStatements(text: string): SplitSqlResult {
   return { statements, rest: isEmpty && !/\/\*/.test(text.slice(begin)) ? '' : text.slice(begin) };
 }
 
-/** Finds the quote, comment or body in which a text ends: the sign that opens it, and its offset. */
+/** For SQL text that ends inside a quote, comment or function body, returns the opening delimiter and its offset. */
 export function findUnclosedPart(text: string): { readonly sign: string; readonly index: number } {
   let index = 0;
   for (const part of text.matchAll(PART)) index = part.index;

@@ -10,7 +10,7 @@ export type SqlFault =
   | 'already-exists'
   | 'does-not-exist'
   | 'leader-protected'
-  /** The FE that was asked and some others have applied it, but not all. */
+  /** The statement took effect on the FE that received it and on some other FEs, but not on all. */
   | 'partly'
   /** The metadata lock is taken; the same statement may be sent again. */
   | 'busy'
@@ -84,7 +84,7 @@ export class SqlFailure extends DeployError {
   readonly fault: SqlFault;
   readonly #user: string;
 
-  /** @param user the user that the hint about a missing privilege names; root never lacks one */
+  /** @param user the StarRocks user who sent the statement; the hint for a missing privilege names this user */
   constructor(fault: SqlFault, message: string, user = 'root') {
     const { code, hint } = ADVICE_BY_FAULT[fault];
     super({ code, hint: fault === 'no-privilege' ? `${hint}${grantStatementsFor(message, user)}` : hint, message });
@@ -111,7 +111,7 @@ function grantStatementsFor(message: string, user: string): string {
     : `\`GRANT ${privilege} ON ${on} TO USER '${user}'\`.`;
 }
 
-/** For `catch`: returns no rows if the subject of the statement does not exist, and throws any other error again. */
+/** A handler for `catch`: turns a "does not exist" error of StarRocks into an empty result, and rethrows all others. */
 export function noRowsIfGone(error: unknown): never[] {
   if (error instanceof SqlFailure && error.fault === 'does-not-exist') return [];
   throw error;
@@ -124,7 +124,9 @@ export const errorMessageAsClause = (error: unknown): string =>
 /** Returns the first line of `errorMessageAsClause`, for a report that has one line for each failure. */
 export const errorHeadline = (error: unknown): string => errorMessageAsClause(error).replace(/\.?\s*[\r\n].*/s, '');
 
-/** Returns only StarRocks' own words of a message, on one line and without the one or two full stops at their end. */
+/**
+ * Reduces an error message to StarRocks' own text, on one line and without final full stops, for use inside a sentence.
+ */
 export const starrocksMessageClause = (message: string): string =>
   message
     .replace(/^StarRocks answers: /, '')

@@ -29,7 +29,7 @@ export class SqlSession<Connection extends SqlConnection = SqlConnection> {
     this.#settings = [...(options.settings ?? [])];
   }
 
-  /** null if the next call will log in. The FE may have closed it since the last call. */
+  /** The current connection; null if the next call will log in. The FE may have closed it since it was last used. */
   get connection(): Connection | null {
     return this.#connection;
   }
@@ -47,7 +47,7 @@ export class SqlSession<Connection extends SqlConnection = SqlConnection> {
     return connection;
   }
 
-  /** Sends a setting now if there is a connection, and to each new one. */
+  /** Runs a statement such as SET on the current connection, if there is one, and again on every later connection. */
   async set(setting: string): Promise<void> {
     this.#settings.push(setting);
     await this.#connection?.query(setting);

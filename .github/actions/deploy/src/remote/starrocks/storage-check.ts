@@ -19,9 +19,9 @@ import {
 import type { VolumeSettings } from './storage-volume.ts';
 
 /**
- * Proves from a machine that StarRocks can keep its data at the location, because StarRocks itself accepts one that
- * does not exist. With the keys of an S3 service, writes, reads and deletes a small object. Otherwise only asks whether
- * the service, and with S3 the bucket, is there.
+ * Checks from one of the cluster's machines that the configured object storage is usable, because StarRocks itself
+ * accepts a location that does not exist. With S3 keys, it writes, reads and deletes a small object. Without them, it
+ * only checks that the service is reachable and, for S3, that the bucket exists.
  * @throws DeployError E_STORAGE
  */
 export async function checkStorage(
@@ -42,7 +42,8 @@ interface Outcome {
 async function checkBucket(service: StorageService, settings: VolumeSettings, { key }: StorageOptions): Promise<void> {
   const { bucket, folder } = parseS3Location(settings.location);
   const name = [...(folder === '' ? [] : [folder]), `.starrocks-ha-${randomBytes(6).toString('hex')}`].join('/');
-  // The role of a storage volume is for the machines, and the run's keys may not be allowed to take it.
+  // Do not assume the IAM role of a storage volume: it is meant for the machines, and this run's keys may not be
+  // allowed to.
   const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
   const keys = isOfMachines ? null : await new BucketLogin(settings).keys(service);
   const attempt = async (address: string): Promise<Outcome> => {

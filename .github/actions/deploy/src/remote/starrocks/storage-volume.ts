@@ -8,11 +8,14 @@ import { describeVolumeStatement, parseStorageVolume } from './survey-statements
 
 /** The location of a bucket, with its properties and credentials. */
 export interface VolumeSettings extends Pick<BucketSettings, 'location' | 'properties'> {
-  /** Secret values by property; null if the run lacks some of them, which only a run that changes nothing may. */
+  /** Secret values by property name; null if some are missing from the environment, which only read-only runs allow. */
   readonly secrets: Readonly<Record<string, string>> | null;
 }
 
-/** @param values of environment variables, by their names */
+/**
+ * Returns a bucket's settings from cluster.yaml with its secrets filled in.
+ * @param values the values of environment variables, by name
+ */
 export function volumeSettings(shared: BucketSettings, values: Readonly<Record<string, string>>): VolumeSettings {
   const { location, properties, secrets } = shared;
   const found = Object.entries(secrets).flatMap(([name, variable]) => {
@@ -64,9 +67,8 @@ async function findVolume(sql: SqlConnection, settings: VolumeSettings): Promise
 }
 
 /**
- * Returns the endpoint of an S3 service with `http://` or `https://`. Where it has neither, nodes ask by HTTP, as in
- * StarRocks' quick start (`minio:9000`), but an FE of 4.1.2 or later that tries the volume asks by HTTPS (Hadoop's
- * S3A).
+ * Returns an S3 endpoint with `http://` or `https://` in front. Without a scheme, nodes would disagree: they use HTTP,
+ * as in StarRocks' quick start (`minio:9000`), but an FE of 4.1.2 or later tests the volume over HTTPS (Hadoop's S3A).
  */
 export const endpointWithScheme = (endpoint: string, properties: VolumeSettings['properties']): string =>
   /^https?:\/\//i.test(endpoint)
@@ -79,22 +81,28 @@ export function withEndpointScheme(properties: VolumeSettings['properties']): Vo
   return endpoint ? { ...properties, 'aws.s3.endpoint': endpointWithScheme(endpoint, properties) } : properties;
 }
 
-/** Properties that a volume keeps: StarRocks refuses to set them again, even to the same value. */
+/** Matches the storage volume properties that ALTER must not name: StarRocks refuses them even with the same value. */
 const IMMUTABLE_PROPERTY = /_partitioned_prefix$/;
 
-/** Properties that make the machines use their own credentials. Each overrides keys (AwsCloudCredential.java). */
+/**
+ * The S3 properties that make StarRocks use a machine's own AWS credentials, each set to off. If one is on, it
+ * overrides the access keys (AwsCloudCredential.java).
+ */
 export const MACHINE_LOGIN_PROPERTIES = {
   'aws.s3.use_instance_profile': 'false',
   'aws.s3.use_aws_sdk_default_behavior': 'false',
 };
 
 /**
- * Properties that cannot be cleared: for Hadoop an empty value is still a value, and without path-style access
- * StarRocks finds no bucket at an IP address.
+ * Matches the storage volume properties that are never reset to an empty value. Hadoop treats an empty value as a real
+ * one, and without path-style access StarRocks finds no bucket at an IP address.
  */
 const NEVER_CLEARED = /^(?:dfs|fs|hadoop|io|ipc)\.|\.enable_path_style_access$/;
 
-/** Returns values that clear the volume's properties: ALTER only adds and replaces, and no statement removes one. */
+/**
+ * Returns an empty or `false` value for each property that a storage volume has now. This is the only way to clear
+ * them, because no statement removes a property.
+ */
 const clearedProperties = (shown: VolumeShown['shown']): Record<string, string> =>
   Object.fromEntries(
     Object.entries(shown)

@@ -9,7 +9,7 @@ interface Load extends SqlAccount {
   readonly table: string;
   /** Lines of CSV. */
   readonly rows: string;
-  /** Ends the load, at the FE or at the BE. */
+  /** Aborts the load, whether its request is at the FE or at the BE. */
   readonly signal: AbortSignal;
 }
 
@@ -20,7 +20,9 @@ export interface HttpStream {
   readonly stream: Duplex;
 }
 
-/** With `Publish Timeout` the rows are committed too, and become visible later. */
+/**
+ * The Stream Load statuses that mean success. With `Publish Timeout` the rows are committed, and become visible later.
+ */
 const ACKNOWLEDGED_STATUSES: readonly unknown[] = ['Success', 'Publish Timeout'];
 
 /**

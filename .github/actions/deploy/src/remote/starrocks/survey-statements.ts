@@ -20,7 +20,7 @@ export const parseLowReplicaTables = (rows: readonly SqlRow[], limit: number): L
   cut: rows.length > limit,
 });
 
-/** @param tables with the number of their replicas */
+/** Sorts table names into those with one replica and those with two. @param tables each name with its replica count */
 export function groupByReplicas(
   tables: readonly (readonly [name: string, replicas: number])[],
 ): Omit<LowReplicaTables, 'cut'> {
@@ -31,11 +31,11 @@ export function groupByReplicas(
 /** Asks whether the user has the role root or db_admin. Only these are sure to see every table and storage volume. */
 export const HAS_ADMIN_ROLE_SQL = "SELECT is_role_in_session('root'), is_role_in_session('db_admin')";
 
-/** BEs have about a thousand settings each, so only changed ones are read. */
+/** Returns the query for the BE settings that differ from their defaults. Each BE has about a thousand in all. */
 export const changedBeSettingsStatement = (limit: number): string =>
   `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema.be_configs WHERE VALUE <> \`DEFAULT\` LIMIT ${limit}`;
 
-/** @returns settings by BackendId; a BE without any is missing */
+/** Parses the result of `changedBeSettingsStatement`. @returns settings by BackendId; a BE without any is missing */
 export function parseChangedBeSettings(rows: readonly SqlRow[]): Record<string, SettingValues> {
   const found: Record<string, Record<string, string>> = {};
   for (const row of rows) {
@@ -51,7 +51,7 @@ export function parseChangedBeSettings(rows: readonly SqlRow[]): Record<string, 
  * without blanks, and expands variables for its own folder.
  */
 function isDefaultValue(value: string, written: string): boolean {
-  // StarRocks' common.sh sets that variable.
+  // Expand UDF_RUNTIME_DIR in the default as StarRocks' common.sh does.
   const byDefault = written.replace('${UDF_RUNTIME_DIR}', `${HOME}/lib/udf-runtime`);
   return (
     (byDefault !== '' && Number(value) === Number(byDefault)) ||
@@ -79,7 +79,7 @@ export const parseStorageDisks = (rows: readonly SqlRow[]): StorageDisk[] =>
 
 export const describeVolumeStatement = (name: string): string => `DESC STORAGE VOLUME ${sqlName(name)}`;
 
-/** @param row of DESC STORAGE VOLUME */
+/** Parses a storage volume's location and properties from its row of DESC STORAGE VOLUME. */
 export function parseStorageVolume(row: SqlRow): SurveyedVolume {
   const properties = row['Params'] ?? '';
   return { location: row['Location'] ?? '', properties: properties === '' ? {} : JSON.parse(properties) };
@@ -87,10 +87,10 @@ export function parseStorageVolume(row: SqlRow): SurveyedVolume {
 
 export const SHOW_FE_SETTINGS = 'ADMIN SHOW FRONTEND CONFIG';
 
-/** Returns the older names in a row of `SHOW_FE_SETTINGS`: StarRocks prints `[disable_balance]`. */
+/** Returns the former names of an FE setting, from its row of ADMIN SHOW FRONTEND CONFIG (`[disable_balance]`). */
 export const settingAliasesIn = (row: SqlRow): string[] => row['AliasNames']?.match(/\w+/g) ?? [];
 
-/** @returns the present name of a setting by each older one */
+/** Parses ADMIN SHOW FRONTEND CONFIG into a map from each former name of a setting to its current name. */
 export const parseFeAliases = (rows: readonly SqlRow[]): SettingValues =>
   Object.fromEntries(rows.flatMap(row => settingAliasesIn(row).map(alias => [alias, row['Key'] ?? ''])));
 

@@ -1,27 +1,29 @@
 import type { BackendRow, FrontendRow, Known } from '../../planner/world/world.ts';
 
-/** Everything that one survey of a cluster found, as plain data. */
+/** Everything that `surveyCluster` read from a running cluster over SQL, as plain data. */
 export interface ClusterSurvey {
   /** `address:query_port` of the FE that answered. */
   readonly asked: string;
   readonly user: string;
   /** The user could log in without a password. */
   readonly open: boolean;
-  /** False if no FE leads: the rows then are what the asked FE remembers. */
+  /**
+   * Whether the cluster has a leader. If not, the node lists are what the queried FE remembers, and may be outdated.
+   */
   readonly led: boolean;
-  /** Times in the rows are in UTC. */
+  /** The rows of SHOW FRONTENDS. Times in these rows, and in those of BEs and CNs, are in UTC. */
   readonly frontends: readonly FrontendRow[];
   readonly backends: readonly BackendRow[];
   readonly compute_nodes: readonly BackendRow[];
   readonly tablets: Known<TabletHealth>;
   readonly thin_tables: Known<LowReplicaTables>;
-  /** Of a cluster on object storage; null if it has none. Absent if BEs hold the data. */
+  /** The default storage volume of a shared-data cluster; null if it has none. Absent if BEs hold the data. */
   readonly volume?: Known<SurveyedVolume | null>;
-  /** By BackendId. */
+  /** The storage disks of each BE, by BackendId. */
   readonly disks: Readonly<Record<string, Known<readonly StorageDisk[]>>>;
   /** Every setting of each FE, by address. */
   readonly fe_settings: Readonly<Record<string, Known<SettingValues>>>;
-  /** Older names of FE settings, which conf files may still use, with the present ones. */
+  /** The current name of each renamed FE setting, by the former name that conf files may still use. */
   readonly fe_aliases: SettingValues;
   /** Global variables that differ from those of a new cluster. */
   readonly variables?: Known<SettingValues>;
@@ -33,7 +35,10 @@ export interface TabletHealth {
   readonly total: number;
   /** Tablets with a replica that is missing, lags behind, or has to move. StarRocks does not say which, nor where. */
   readonly unhealthy: number;
-  /** Unhealthy tablets in `_statistics_`. A new cluster creates these with one replica and then copies them (seen). */
+  /**
+   * How many unhealthy tablets belong to StarRocks' own database `_statistics_`. A new cluster has some for a while,
+   * because it creates them with one replica and then copies them.
+   */
   readonly own_unhealthy?: number;
 }
 
@@ -75,19 +80,19 @@ export interface SurveyAccess {
   readonly password: string | null;
 }
 
-/** Limits on the load that one survey puts on a cluster, however big that is. */
+/** Limits on the time and the queries that `surveyCluster` spends on a cluster, however big that is. */
 export interface SurveyLimits {
-  /** For everything together, in milliseconds. */
+  /** The time limit of the whole survey, in milliseconds. */
   readonly time: number;
-  /** For each statement, in milliseconds. */
+  /** The time limit of each statement, in milliseconds. */
   readonly statement: number;
-  /** FEs that are asked for their settings. */
+  /** The maximum number of FEs whose settings are read. */
   readonly frontends: number;
-  /** BEs that are asked for their disks, the fullest first. */
+  /** The maximum number of BEs whose disks are read, the fullest first. */
   readonly backends: number;
-  /** Tables that are listed by name. */
+  /** The maximum number of tables that are listed by name. */
   readonly tables: number;
-  /** Rows of BE settings. */
+  /** The maximum number of rows of BE settings that are read. */
   readonly settings: number;
   /** Tablets are counted only up to this number of replicas, because SHOW PROC '/statistic' walks over all of them. */
   readonly replicas: number;

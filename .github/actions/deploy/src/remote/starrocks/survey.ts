@@ -53,8 +53,9 @@ export const SURVEY_LIMITS: SurveyLimits = {
 };
 
 /**
- * Asks one FE for the cluster, and the other FEs for their settings. Changes nothing.
- * @throws SqlFailure or DeployError if the login fails, or if the FE does not know the members
+ * Reads a running cluster's nodes, tablet health, disks and settings over SQL from one FE, and asks the other FEs for
+ * their own settings. Changes nothing.
+ * @throws SqlFailure or DeployError if the login fails, or if the FE cannot list the nodes
  */
 export async function surveyCluster(
   access: SurveyAccess,
@@ -68,7 +69,7 @@ export async function surveyCluster(
     // Let StarRocks end a query that the survey no longer waits for.
     await reader.set(`SET query_timeout = ${Math.ceil((0.8 * limits.statement) / 1000)}`);
     const { led, frontends, backends, compute_nodes } = await readMembers(reader);
-    // SHOW PROC is answered by the asked FE, and a follower may lag.
+    // Forward later statements to the leader. Otherwise this FE answers SHOW PROC itself, and a follower may lag.
     if (led) await reader.set(FORWARD_TO_LEADER);
     const config = await reader.ask(SHOW_FE_SETTINGS);
     const own = mapKnown(config, parseFeSettings);
@@ -168,7 +169,10 @@ async function seesEverything(reader: SurveyReader, { user }: SurveyAccess): Pro
   return answer.known && sessionHasRole(answer.value);
 }
 
-/** @param blind a user who may not see every volume; null if there is none */
+/**
+ * Reads the default storage volume; null if the cluster has none.
+ * @param blind the user's name if that user may lack the right to see all volumes; otherwise null
+ */
 async function defaultVolume(reader: SurveyReader, blind: string | null): Promise<Known<SurveyedVolume | null>> {
   const names = await reader.ask('SHOW STORAGE VOLUMES');
   if (!names.known) return names;
@@ -249,19 +253,20 @@ interface ReaderOptions extends SqlCredentials {
 }
 
 /**
- * Reads from one FE, one statement after the other, until its time is over. A statement that fails costs only its own
- * answer: after a timeout the next one gets a new connection.
+ * Runs queries on one FE, one at a time, until a deadline. A failed query does not affect later ones: after a timeout,
+ * the next query gets a new connection.
  */
 class SurveyReader extends SqlSession {
   readonly #end: number;
 
   constructor({ connect, end, ...credentials }: ReaderOptions) {
-    // The FE's identity is not verified, so the login never sends the password, only a proof that it knows it.
+    // This connection does not verify the FE's identity. That does not reveal the password, because the MySQL login
+    // sends only a proof of it.
     super({ logIn: () => connectSql(connect, credentials) });
     this.#end = end;
   }
 
-  /** @returns unknown, with the reason, if the FE gives no answer */
+  /** Runs a query. Returns an `unknown` value with the reason if it fails or the deadline has passed. */
   async ask(statement: string): Promise<Known<SqlRow[]>> {
     if (performance.now() > this.#end) return unknown('the time of this look was over');
     try {

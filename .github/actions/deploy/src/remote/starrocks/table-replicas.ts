@@ -29,7 +29,9 @@ import {
 } from './survey-statements.ts';
 import type { LowReplicaTables, SurveyAccess, SurveyLimits } from './survey-types.ts';
 
-/** A statement about a single table takes a round trip, so several run at the same time. */
+/**
+ * How many connections query tables at the same time. Each table needs a statement, and so a round trip, of its own.
+ */
 const PARALLEL_CONNECTIONS = 8;
 
 /** Opens a connection whose statements the leader answers, because the rows of a follower may be old. */
@@ -91,7 +93,7 @@ const queryTablesOnLeader = <T>(
     return queryEachTable((await listDataTables(await open())).filter(wanted), open, work);
   }).catch(() => null);
 
-/** The share of a survey's time limit that the search for these tables may take. */
+/** The share of a survey's time limit that the search for tables with one or two replicas may take. */
 const SHARE_OF_SURVEY_TIME = 1 / 3;
 
 /**
@@ -188,8 +190,9 @@ export async function findLowReplicasByDefinition(
 }
 
 /**
- * Finds tables with more replicas than BEs that stay. Sends a statement for each table, so call it only if a BE leaves.
- * @param backends how many BEs stay
+ * Finds the tables that have more replicas than there will be BEs. Sends a statement for each table, so call it only if
+ * a BE is to be removed.
+ * @param backends how many BEs will remain
  * @returns null if the FE does not answer everything within the limit
  */
 export async function findTablesWithTooManyReplicas(
@@ -197,7 +200,7 @@ export async function findTablesWithTooManyReplicas(
   backends: number,
   options: FeQueryOptions,
 ): Promise<readonly HighReplicaTable[] | null> {
-  // StarRocks lowers the replicas of its own tables itself.
+  // Skip StarRocks' own statistics tables, whose replica count it lowers by itself.
   const isOfUser = ({ database }: DataTable) => database !== STATISTICS_DATABASE;
   const all = await queryTablesOnLeader(ask, options, isOfUser, async (sql, table) =>
     highestReplicaCountOf(table, await sql.query(showPartitionsStatement(table))),

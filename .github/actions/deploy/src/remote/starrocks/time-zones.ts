@@ -8,7 +8,10 @@ export const SESSION_IN_UTC = "SET time_zone = '+00:00'";
 /** Time zones differ by multiples of a quarter of an hour. */
 const QUARTER_MS = 15 * 60_000;
 
-/** The newest heartbeat may be this old. The rest of a quarter of an hour allows for a leader whose clock is ahead. */
+/**
+ * The greatest age that a cluster's newest heartbeat is assumed to have when the time zone is derived from it. The
+ * other five minutes of a quarter of an hour allow for a leader whose clock is ahead.
+ */
 const OLDEST_MS = 10 * 60_000;
 
 /**
@@ -56,8 +59,9 @@ const formatTime = (time: number): string => new Date(time).toISOString().slice(
 const REPORT_TIME = /"lastSuccessReportTabletsTime":"(\d[^"]+)"/;
 
 /**
- * Adds when the leader last got the list of each BE's tablets, in UTC. Up to 4.0, that text has the time zone of the
- * leader's machine and not that of the session (ReportHandler). A living BE reports every minute.
+ * Adds to each BE's row the time, in UTC, at which the BE last reported its tablets to the leader. Up to StarRocks 4.0,
+ * that time is shown in the zone of the leader's machine and not of the session (ReportHandler). The zone can be
+ * derived, because a living BE reports every minute.
  * @param now milliseconds since the epoch, by the cluster's clocks
  */
 export function withTabletReportTimes(rows: readonly BackendRow[], now: number): BackendRow[] {

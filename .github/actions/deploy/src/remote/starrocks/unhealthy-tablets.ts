@@ -7,9 +7,9 @@ import { RowColumns, type SqlRow } from './rows.ts';
 import { noRowsIfGone, SqlFailure } from './sql-failure.ts';
 
 /**
- * Reads the replicas of each unhealthy tablet from the leader. That takes two questions for each table and each
- * partition that has such tablets, and none about the others.
- * @throws SqlFailure also if the list is not whole
+ * Reads the state of the replicas of each unhealthy tablet from the leader. That takes two statements for each table
+ * and each partition that has such tablets, and none for the others.
+ * @throws SqlFailure, also if the list of unhealthy tablets changes while it is read
  */
 export async function readUnhealthyTablets(sql: SqlConnection): Promise<UnhealthyTablet[]> {
   const left = await unhealthyIds(sql);
@@ -18,7 +18,7 @@ export async function readUnhealthyTablets(sql: SqlConnection): Promise<Unhealth
   for (const id of left) {
     const [row = {}] = await sql.query(`SHOW TABLET ${digitsOnly(id)}`);
     const place = new RowColumns('SHOW TABLET', row);
-    // Its table was dropped in the meantime.
+    // An IndexId of -1 means that the tablet's table was dropped in the meantime.
     if (place.text('IndexId') === '-1') continue;
     const [database, table] = [place.text('DbName'), place.text('TableName')];
     const path = `${digitsOnly(place.text('DbId'))}/${digitsOnly(place.text('TableId'))}`;
@@ -34,7 +34,7 @@ export async function readUnhealthyTablets(sql: SqlConnection): Promise<Unhealth
       found.push({
         table: `${database}.${table}`,
         is_own: database === STATISTICS_DATABASE,
-        // A temporary partition has no row there.
+        // A temporary partition is not in the table's list of partitions, so use the number of replicas that it has.
         wanted: defined === undefined ? rows.length : Number(defined['ReplicationNum']),
         ...stateOf(rows.filter(one => !bad.has(one['ReplicaId']))),
       });
@@ -45,7 +45,9 @@ export async function readUnhealthyTablets(sql: SqlConnection): Promise<Unhealth
 
 interface TableRows {
   readonly partitions: readonly SqlRow[];
-  /** ReplicaIds of broken replicas, which look healthy in the list of an index. */
+  /**
+   * The ReplicaIds of replicas with the status BAD. They are read separately, because SHOW PROC lists them as healthy.
+   */
   readonly bad: ReadonlySet<string | undefined>;
 }
 
@@ -54,7 +56,7 @@ export const badReplicasStatement = ({ database, table }: Pick<DataTable, 'datab
 
 async function readTable(sql: SqlConnection, table: Omit<DataTable, 'materialized'>): Promise<TableRows> {
   const partitions = await sql.query(showPartitionsStatement(table));
-  // StarRocks also says of a materialized view that it does not exist.
+  // Ignore "does not exist": StarRocks gives that error for a materialized view too, not only for a dropped table.
   const bad = await sql.query(badReplicasStatement(table)).catch(noRowsIfGone);
   return { partitions, bad: new Set(bad.map(row => row['ReplicaId'])) };
 }
@@ -82,7 +84,8 @@ function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'v
     return {
       backend: columns.text('BackendId'),
       version: Number(columns.text('Version')),
-      // A write counts only on replicas that have missed none before it (OlapTableTxnStateListener.preCommit).
+      // A replica that has missed a write lags, and does not count for later writes
+      // (OlapTableTxnStateListener.preCommit).
       lags: Number(columns.text('LstFailedVersion')) > 0,
       isNormal: columns.text('State') !== 'CLONE',
     };

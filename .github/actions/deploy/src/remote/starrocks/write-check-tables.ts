@@ -1,7 +1,7 @@
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import type { SqlConnection } from './client.ts';
 
-/** Only this program uses this database. */
+/** The database into which this tool writes test rows, to check that none gets lost. Nothing else uses it. */
 export const WRITE_CHECK_DATABASE = 'starrocks_ha_write_check';
 
 export const WRITE_KINDS = ['inserts', 'loads'] as const;
@@ -18,7 +18,10 @@ export interface WriteCheckLayout {
   readonly backends: number;
 }
 
-/** Statements about the database in which a run writes rows, to see that none gets lost. No plan holds them. */
+/**
+ * A statement that creates, fills or drops the test tables with which a run checks that no write gets lost. These
+ * statements are not steps of a deploy's plan.
+ */
 type WriteCheckStatement =
   | ({ readonly kind: 'createRows' } & WriteCheckLayout)
   | { readonly kind: 'writeRow'; readonly number: number }
@@ -47,7 +50,11 @@ function textsOf(statement: WriteCheckStatement, user: string): string[] {
   }
 }
 
-/** @param user who is logged in @throws SqlFailure */
+/**
+ * Creates the tables for test writes, inserts a row, or drops them.
+ * @param user the StarRocks user who is logged in
+ * @throws SqlFailure
+ */
 export async function sendWriteCheckStatement(
   sql: SqlConnection,
   statement: WriteCheckStatement,

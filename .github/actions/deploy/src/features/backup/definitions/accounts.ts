@@ -16,9 +16,9 @@ import { type DefinitionChange, isSqlRefusal, type Queryable } from './send-chan
 
 export interface SqlRole {
   readonly name: string;
-  /** '' for none. */
+  /** The role's comment; '' if it has none. */
   readonly comment: string;
-  /** Roles that it was granted. */
+  /** The other roles that were granted to this role. */
   readonly roles: readonly string[];
 }
 
@@ -42,7 +42,7 @@ export interface LoginSettings {
   readonly user: UserName;
   /** The roles that are active after login; null if StarRocks did not show them. */
   readonly defaultRoles: readonly string[] | null;
-  /** As SHOW PROPERTY has them, without empty ones. */
+  /** The user's properties from SHOW PROPERTY, without those that have no value. */
   readonly properties: Readonly<Record<string, string>>;
 }
 
@@ -100,7 +100,7 @@ export async function readLoginSettings(
     const properties = rows.flatMap(({ Key: key = '', Value: value }) =>
       valueOrNull(value) === null ? [] : [[key, value]],
     );
-    // Nobody can change the roles of root.
+    // Skip the lookup of active roles for root: its roles cannot be changed, so all of them count as active.
     const inForce = roles.length === 0 || name === 'root' ? roles : await rolesAtLogin(sql, user);
     const defaultRoles = inForce === null ? null : roles.filter(role => inForce.includes(role));
     found.push({ user, defaultRoles, properties: Object.fromEntries(properties) });
@@ -116,7 +116,8 @@ async function rolesAtLogin(sql: Pick<ClusterSql, 'query' | 'close'>, user: User
   try {
     await sql.query(`EXECUTE AS ${userIdentitySql(user)} WITH NO REVERT`);
     const [{ who, roles = '' } = {}] = await sql.query('SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles');
-    // Check who answered: after a reconnect between the two statements, the roles would be those of the deploy user.
+    // Check that the session still runs as the impersonated user. After a reconnect between the two statements, the
+    // roles would be those of this program's own SQL user.
     return who === userIdentitySql(user) ? roles.split(/, */) : null;
   } catch (error) {
     if (!isSqlRefusal(error)) throw error;
@@ -201,8 +202,8 @@ export function loginSettingChanges(
 }
 
 /**
- * Returns the statement that sets a user's property. `max_user_connections` uses SET PROPERTY, because only root may
- * run ALTER USER on root, and because it is the only property in early releases of 3.3.
+ * Returns the statement that sets a user's property. `max_user_connections` is set with SET PROPERTY instead of ALTER
+ * USER for two reasons: only root may run ALTER USER on root, and early releases of 3.3 have no other property.
  */
 const propertyStatement = (user: UserName, key: string, value: string): string =>
   key === 'max_user_connections'

@@ -33,19 +33,26 @@ interface TargetCluster {
   readonly sql: Pick<ClusterSql, 'query' | 'close'>;
   /** How many BEs can hold a replica. */
   readonly backends: number;
-  /** An earlier run has begun this restore. */
+  /** True if this run continues a restore that an earlier run began. */
   readonly isResumed: boolean;
 }
 
-/** Reads the cluster, and returns the changes that it still needs for one kind of definition. */
+/**
+ * A function that compares one kind of object, such as views, between a backup and the cluster, and returns the SQL
+ * changes that the cluster still needs.
+ */
 type FindChanges = (wanted: ClusterDefinitions, into: TargetCluster) => Promise<DefinitionChange[]>;
 
-/** Skips the read if no account is wanted, because reading may need a privilege. */
+/**
+ * Reads the cluster's users, roles and grants. Skips the read if there are none to restore, because it needs a
+ * privilege that the SQL user may lack.
+ */
 const presentAccounts = async ({ accounts }: ClusterDefinitions, sql: Queryable) =>
   accounts.users.length + accounts.grants.length === 0 ? NO_ACCOUNTS : readAccounts(sql);
 
 /**
- * In the order of restoring: each kind depends only on earlier ones. Materialized views need the time zone variable.
+ * The kinds of objects and settings that a restore recreates, in the order in which it does so. Each kind depends only
+ * on earlier ones: for example, materialized views need the global time zone variable.
  */
 const KINDS: Readonly<Record<string, FindChanges>> = {
   'global variables': async ({ variables }, { sql }) => variableChanges(variables, await readVariables(sql)),
@@ -92,8 +99,9 @@ async function lackingSettings(
 }
 
 /**
- * Creates the definitions of `wanted` that the cluster lacks, and verifies them. Removes nothing, so it may run twice.
- * @returns a sentence about each definition that differs from the backup
+ * Creates the users, grants, views and settings of `wanted` that the cluster lacks, and checks that they then exist.
+ * Removes nothing, so it is safe to run twice.
+ * @returns a sentence about each one that still differs from the backup
  */
 export async function applyDefinitions(
   wanted: ClusterDefinitions,

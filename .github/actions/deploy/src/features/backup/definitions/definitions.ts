@@ -16,23 +16,26 @@ import { readTableSettings, showCreateTable, type TableName, type TableSettings 
 import { changedVariables, readVariables, type Variables } from './variables.ts';
 import type { ViewDefinition } from './views.ts';
 
-/** The definitions that StarRocks' snapshots omit, as a backup stores them. */
+/**
+ * The users, grants, views and settings of a cluster. A backup stores them itself, because StarRocks' snapshots omit
+ * them.
+ */
 export interface ClusterDefinitions {
   readonly accounts: Accounts;
   readonly habits: readonly LoginSettings[];
   readonly groups: readonly ResourceGroup[];
   readonly variables: Variables;
-  /** Includes databases without data. */
+  /** The names of the databases, including those without data. */
   readonly databases: readonly string[];
   readonly tables: readonly TableSettings[];
-  /** The oldest first. */
+  /** The views, materialized views and external tables, the oldest first. */
   readonly views: readonly ViewDefinition[];
   readonly loads: readonly RoutineLoad[];
   readonly notKept: readonly NameOnlyObject[];
   readonly untold: readonly UnreadableDefinition[];
 }
 
-/** A definition that StarRocks refused to show. */
+/** A user list, view or other definition that is missing from a backup because StarRocks refused to show it. */
 export interface UnreadableDefinition extends NameOnlyObject {
   readonly why: string;
 }
@@ -40,7 +43,7 @@ export interface UnreadableDefinition extends NameOnlyObject {
 export const unreadableDefinitionText = ({ what, why }: UnreadableDefinition): string =>
   `The backup has no ${what}: ${why}.`;
 
-/** Runs `read`. If StarRocks refuses, returns `otherwise`, so that the caller can continue. */
+/** A function that runs `read`, and returns `otherwise` instead of throwing if StarRocks rejects the SQL. */
 type Attempt = <T>(about: NameOnlyObject, otherwise: T, read: () => Promise<T>) => Promise<T>;
 
 /**
@@ -73,13 +76,14 @@ export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>):
   );
   const { databases, tables, views } = await readObjects(sql, attempt);
   const notKept = await readUnrestorableObjects(sql, databases, attempt);
-  // Read routine loads last, so that their offsets are as close to the snapshots as possible.
+  // Read routine loads last, so that their Kafka offsets are recorded as shortly as possible before the data is copied.
   const loads: RoutineLoad[] = [];
   for (const database of databases)
     loads.push(
       ...(await attempt({ what: `routine loads of ${database}`, database }, [], () => readRoutineLoads(sql, database))),
     );
-  // With this variable every session has all roles active, so the default roles cannot be seen.
+  // With `activate_all_roles_on_login`, every session has all roles active, so the users' default roles cannot be read.
+  // Record none in that case.
   const hasAllRoles = variables['activate_all_roles_on_login'] === 'true';
   const known = hasAllRoles ? habits.map(one => ({ ...one, defaultRoles: [] })) : habits;
   return { accounts, habits: known, groups, variables, databases, tables, views, loads, notKept, untold };
@@ -161,8 +165,8 @@ export const UNRESTORABLE_OBJECT_READERS: Readonly<Record<string, (sql: Queryabl
 };
 
 /**
- * Lists a database's functions by name. StarRocks restores them only with the snapshot of a whole database, and only
- * from 3.4 on.
+ * Lists the names of a database's functions, so that a restore can report missing ones. StarRocks restores functions
+ * only from 3.4 on, and only with the snapshot of a whole database.
  */
 const readFunctions = async (sql: Queryable, database: string): Promise<NameOnlyObject[]> =>
   (await sql.query(`SHOW FUNCTIONS FROM ${sqlName(database)}`)).map(row => ({
@@ -221,9 +225,9 @@ export function definitionsOfDatabase(all: ClusterDefinitions, name: string): Cl
 }
 
 /**
- * Returns the definitions of one table.
- * @param among the tables and views that its database has now. If there are no others, grants on ALL TABLES may be gone
- * too, and are included
+ * Returns the grants, settings and routine loads that a backup has for one table.
+ * @param among the tables and views that the table's database has now. If it has no others, the database may have been
+ * dropped along with its grants on ALL TABLES, so those grants are included too
  */
 export function definitionsOfTable(
   all: ClusterDefinitions,

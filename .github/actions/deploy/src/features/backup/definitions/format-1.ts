@@ -3,7 +3,10 @@ import { LOCKED_PASSWORD_HASH } from './accounts.ts';
 import { lockedUserNotes } from './apply-definitions.ts';
 import { type DefinitionChange, type Queryable, refusedChangeText, sendChanges } from './send-changes.ts';
 
-/** Splits the SQL text in which a backup of format 1 holds its users, grants and views, as StarRocks displayed them. */
+/**
+ * Splits the SQL script of an old backup (manifest format 1) into statements. Such a backup stores its users, grants
+ * and views as the SQL that StarRocks displayed.
+ */
 const statementsIn = (text: string): string[] =>
   // Strip the comments that precede a statement.
   splitStatements(text).statements.map(({ sql }) => sql.replace(/^(--[^\n]*\n|\s)+/, ''));
@@ -11,8 +14,8 @@ const statementsIn = (text: string): string[] =>
 const firstLine = (statement: string): string => statement.split('\n', 1)[0] ?? '';
 
 /**
- * Whether a statement creates a routine load. These are never sent: the saved text has no offsets, and would make the
- * digit 0 the CSV escape character.
+ * Whether a saved statement creates a routine load. A restore never runs such a statement: it has no Kafka offsets, and
+ * it would wrongly set the CSV escape character to the digit 0.
  */
 const isLoad = (statement: string): boolean => /^CREATE ROUTINE LOAD /.test(statement);
 
@@ -26,8 +29,9 @@ const named = (statements: readonly string[], form: RegExp): string[] =>
   statements.flatMap(statement => form.exec(statement)?.[1] ?? []);
 
 /**
- * Sends the statements of a backup of format 1, except its routine loads. Existing objects stay as they are.
- * @returns a sentence about each definition that differs from the backup
+ * Restores users, grants and views by running the SQL script of an old backup (manifest format 1). Skips routine loads,
+ * and leaves existing objects as they are.
+ * @returns a sentence about each object that still differs from the backup
  */
 export async function sendLegacyBackupStatements(sql: Queryable, text: string): Promise<string[]> {
   const all = statementsIn(text).filter(statement => !isAboutRoot(statement));
@@ -53,7 +57,8 @@ export async function sendLegacyBackupStatements(sql: Queryable, text: string): 
 const ALL_ROLES = 'This backup does not know default roles, so all their roles are in force at each login of';
 
 /**
- * Returns the first line of each statement about a database, or about one of its tables.
+ * Searches the SQL script of an old backup for the statements about one database or table, and returns the first line
+ * of each.
  * @param table null for the whole database
  */
 export function legacyBackupStatementsAbout(text: string, database: string, table: string | null): string[] {

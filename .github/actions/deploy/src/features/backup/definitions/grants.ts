@@ -4,7 +4,7 @@ import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 export interface UserName {
   readonly name: string;
   readonly host: string;
-  /** `host` is a name that StarRocks looks up. */
+  /** True if `host` is a domain name that StarRocks resolves, as in `'ann'@['example.com']`. */
   readonly isDomain: boolean;
 }
 
@@ -12,7 +12,7 @@ export type Grantee = { readonly role: string } | { readonly user: UserName };
 
 /** The object that a privilege is granted on. */
 export interface GrantTarget {
-  /** In StarRocks' words: `TABLE`, `ALL VIEWS`, `SYSTEM`. */
+  /** The kind of object as GRANT names it, such as `TABLE`, `ALL VIEWS` or `SYSTEM`. */
   readonly kind: string;
   /** Absent if the object belongs to no database, or to all of them. */
   readonly database?: string;
@@ -27,7 +27,7 @@ export interface Grant {
   readonly privilege: string;
   readonly on: GrantTarget;
   readonly to: Grantee;
-  /** WITH GRANT OPTION */
+  /** True if the privilege was granted WITH GRANT OPTION. */
   readonly mayPassOn: boolean;
 }
 
@@ -52,8 +52,8 @@ export const granteeSql = (to: Grantee): string =>
   'role' in to ? `ROLE ${sqlName(to.role)}` : `USER ${userIdentitySql(to.user)}`;
 
 /**
- * Parses the rows of SHOW GRANTS, in which StarRocks does not quote object names. sys.grants_to_users is no
- * alternative: it expands ALL TABLES into the tables that exist today.
+ * Parses the rows of SHOW GRANTS, although StarRocks does not quote object names there. The view sys.grants_to_users
+ * cannot be used instead, because it expands a grant on ALL TABLES into the tables that exist today.
  */
 export function parseGrantRows(rows: readonly SqlRow[], to: Grantee): ParsedGrants {
   const rights = { roles: [] as string[], grants: [] as Grant[], others: [] as string[] };
@@ -82,8 +82,8 @@ function readGrants(text: string, to: Grantee): Grant[] | null {
 }
 
 /**
- * Decides from the privileges whether ALL DATABASES means databases or pipes, because SHOW GRANTS prints it for both.
- * Returns null if that is unclear: both have the privileges ALTER and DROP.
+ * Decides whether a grant on ALL DATABASES is really on databases or on pipes, because SHOW GRANTS prints these words
+ * for both. Returns null if the privileges do not tell: ALTER and DROP exist for both kinds.
  */
 function databasesOrPipes(privileges: readonly string[]): GrantTarget | null {
   if (privileges.includes('USAGE')) return { kind: 'ALL PIPES' };

@@ -12,7 +12,7 @@ export interface ResourceGroup {
   readonly classifiers: readonly Classifier[];
 }
 
-/** Reads all resource groups. It uses VERBOSE, which alone shows the CPU share that CREATE RESOURCE GROUP requires. */
+/** Reads all resource groups. Only the VERBOSE listing shows the CPU share, which CREATE RESOURCE GROUP requires. */
 export async function readResourceGroups(sql: Queryable): Promise<ResourceGroup[]> {
   // A group has one row for each classifier.
   const rows = await sql.query('SHOW VERBOSE RESOURCE GROUPS ALL');
@@ -23,7 +23,10 @@ export async function readResourceGroups(sql: Queryable): Promise<ResourceGroup[
   });
 }
 
-/** StarRocks shows these values for properties that nobody has set, and refuses some of them in a statement. */
+/**
+ * Matches `key=value` for resource group properties that were never set. They are not saved, because StarRocks shows
+ * such values but rejects some of them in a statement.
+ */
 const UNSET = /^\w+=(null|0|)$|^spill_mem_limit_threshold=100%$|^type=NORMAL$|^mem_pool=default_mem_pool$/i;
 
 function propertiesOf({ name, id: _id, classifiers: _classifiers, ...columns }: SqlRow): Record<string, string> {
@@ -37,7 +40,7 @@ function propertiesOf({ name, id: _id, classifiers: _classifiers, ...columns }: 
 const rounded = (value: string): string =>
   value.replace(/^[\d.]+(?=%$)/, number => String(Number(Number(number).toFixed(6))));
 
-/** Reads `(id=1, weight=1.0, user=ann, query_type in (INSERT, SELECT), db='a,b')`. */
+/** Parses a classifier, such as `(id=1, weight=1.0, user=ann, query_type in (INSERT, SELECT), db='a,b')`. */
 function readClassifier(text: string): Classifier {
   const rules = text
     .slice(1, -1)
@@ -47,14 +50,16 @@ function readClassifier(text: string): Classifier {
       if (key === 'id' || key === 'weight') return [];
       if (key === 'query_type') return [[key, value.slice(1, -1).toLowerCase().split(', ')]];
       if (key !== 'db') return [[key, [value]]];
-      // StarRocks goes on naming a database that was dropped, as `unknown`.
+      // Leave out dropped databases, which StarRocks still lists under the name `unknown`.
       const databases = value.slice(1, -1).split(',');
       return [[key, databases.filter(name => name !== 'unknown').toSorted()]];
     });
   return Object.fromEntries(rules);
 }
 
-/** Whether a classifier can match any query. StarRocks' built-in groups have one without a rule, which cannot. */
+/**
+ * Whether a classifier can match any query. The classifiers of StarRocks' built-in groups have no rule and match none.
+ */
 const canMatch = (classifier: Classifier): boolean =>
   Object.keys(classifier).length > 0 && classifier['db']?.length !== 0;
 
@@ -85,7 +90,7 @@ export function resourceGroupChanges(
 ): DefinitionChange[] {
   return wanted.flatMap(group => {
     const now = present.find(({ name }) => name === group.name);
-    // A group cannot be created from classifiers alone.
+    // Skip a missing group if only its classifiers are to be restored: it cannot be created without properties.
     if (now === undefined && Object.keys(group.properties).length === 0) return [];
     const statements = now === undefined ? [createStatement(group)] : alterStatements(group, now);
     return statements.map(statement => ({ what: `the resource group ${group.name}`, statements: [statement] }));

@@ -5,21 +5,21 @@ import type { TableName } from './table-settings.ts';
 type Properties = Readonly<Record<string, string>>;
 
 /**
- * A routine load as a backup records it. A restore never recreates one: a new job would run at once, and only the user
- * knows the topic's current state.
+ * A routine load as a backup records it. A restore never recreates a routine load, because the new job would start
+ * loading at once, and only the user knows which messages its Kafka topic holds by then.
  */
 export interface RoutineLoad extends TableName {
   readonly name: string;
-  /** `RUNNING`, `PAUSED` or `NEED_SCHEDULE` */
+  /** The job's state: `RUNNING`, `PAUSED` or `NEED_SCHEDULE`. */
   readonly state: string;
   /** By partition of the topic: the last offset that was loaded, or a word such as `OFFSET_BEGINNING`. */
   readonly progress: Properties;
-  /** null if StarRocks does not show it, as for Pulsar. */
+  /** The job's definition; null if StarRocks does not show it, as for loads from Pulsar. */
   readonly job: Job | null;
 }
 
 interface Job {
-  /** Separators, COLUMNS, PARTITION and WHERE, in SQL. */
+  /** The SQL clauses of CREATE ROUTINE LOAD for the separators, COLUMNS, PARTITION and WHERE. */
   readonly clauses: string;
   readonly properties: Properties;
   readonly kafka: Properties;
@@ -62,11 +62,11 @@ function pairsIn(text: string): Properties {
   return Object.fromEntries(pairs.filter(([, value]) => value !== ''));
 }
 
-/** The offset at which a new job continues (KafkaProgress.java). */
+/** Returns the Kafka offset that follows the last loaded one, at which a new job continues (KafkaProgress.java). */
 const nextOffset = (last: string): string =>
   last === 'OFFSET_ZERO' ? '0' : /^\d+$/.test(last) ? String(BigInt(last) + 1n) : last;
 
-/** Returns a note that helps the user restart the load at the offsets that it had when the backup began. */
+/** Returns a note that tells the user how to recreate a routine load at the Kafka offsets that the backup recorded. */
 export function routineLoadNote({ database, table, name, state, progress, job }: RoutineLoad): string {
   const stopped = `The routine load ${database}.${name} did not come back${state === 'PAUSED' ? '; it was paused' : ''}.`;
   if (job === null) return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;

@@ -3,7 +3,7 @@ import type { ClusterSql } from '../starrocks/cluster-sql.ts';
 
 export type Queryable = Pick<ClusterSql, 'query'>;
 
-/** The statements that restore one definition. They are safe to send twice. */
+/** The SQL statements that restore one user, grant, view or setting. They are safe to send twice. */
 export interface DefinitionChange {
   /** The name in messages, such as `the view sales.by_day`. */
   readonly what: string;
@@ -11,7 +11,7 @@ export interface DefinitionChange {
 }
 
 export interface RefusedChange extends DefinitionChange {
-  /** StarRocks' reason, as a clause. */
+  /** StarRocks' error message, as a clause to embed in a sentence. */
   readonly why: string;
 }
 
@@ -38,7 +38,10 @@ export async function sendChangesWithRetry(
   return refused.length === 0 || refused.length === changes.length ? refused : sendChangesWithRetry(sql, refused);
 }
 
-/** Whether StarRocks rejected the statement itself. After any other error, the next statement would fail too. */
+/**
+ * Whether StarRocks rejected this particular statement, so that the caller can go on with the next one. Any other
+ * error, such as a lost connection, would make the next statement fail too.
+ */
 export const isSqlRefusal = (error: unknown): error is SqlFailure =>
   error instanceof SqlFailure && !isTransientFault(error.fault);
 

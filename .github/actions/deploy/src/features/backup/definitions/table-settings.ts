@@ -9,10 +9,10 @@ export interface TableName {
 
 type Properties = Readonly<Record<string, string>>;
 
-/** Properties by which StarRocks deletes the partitions of a table. */
+/** The table properties that make StarRocks delete old partitions automatically, such as `partition_ttl`. */
 export type PartitionExpiry = Properties;
 
-/** The properties of a table that a restore does not leave as they were. */
+/** The settings of a table that a backup records separately, because they are lost or changed in a restore. */
 export interface TableSettings extends TableName {
   /** The highest number of replicas among its partitions. */
   readonly replicas: number;
@@ -21,7 +21,9 @@ export interface TableSettings extends TableName {
   readonly expiry: PartitionExpiry;
 }
 
-/** Each kind of expiry, with the value that switches it off (DynamicPartitionUtil.java). */
+/**
+ * Maps each table property that deletes old partitions to the value that switches it off (DynamicPartitionUtil.java).
+ */
 const EXPIRY_OFF: Properties = {
   'dynamic_partition.enable': 'false',
   partition_live_number: '-1',
@@ -29,7 +31,7 @@ const EXPIRY_OFF: Properties = {
   partition_retention_condition: '',
 };
 
-/** Returns the statement that StarRocks shows for a table or a view. */
+/** Returns the CREATE statement of a table or a view, from SHOW CREATE TABLE. */
 export async function showCreateTable(sql: Queryable, { database, table }: TableName): Promise<string> {
   const [, text = ''] = Object.values((await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`))[0] ?? {});
   return text;
@@ -66,14 +68,20 @@ export async function readTableSettings(sql: Queryable, of: DataTable): Promise<
 const setStatement = ({ database, table }: TableName, properties: Properties): string =>
   `ALTER TABLE ${sqlName(database, table)} SET (${propertyList(properties)})`;
 
-/** Returns one change for each kind of expiry, because StarRocks accepts only one such property in a statement. */
+/**
+ * Returns the ALTER TABLE changes that stop StarRocks from deleting a table's old partitions. Each property gets its
+ * own statement, because StarRocks accepts only one of them at a time.
+ */
 export const suspendExpiryChanges = (table: TableName, expiry: PartitionExpiry): DefinitionChange[] =>
   Object.keys(expiry).map(key => ({
     what: `to switch off ${key} of ${table.database}.${table.table}, so it may soon delete old partitions`,
     statements: [setStatement(table, { [key]: EXPIRY_OFF[key] ?? '' })],
   }));
 
-/** Returns a sentence for each suspended kind of expiry, with the statement that resumes it. */
+/**
+ * Returns notes that tell the user that a table's old partitions are no longer deleted automatically. There is one note
+ * for each property that was switched off, with the statement that switches it on again.
+ */
 export const suspendedExpiryNotes = (table: TableName, expiry: PartitionExpiry): string[] =>
   Object.entries(expiry).map(([key, value]) => {
     const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will fail in time' : '';

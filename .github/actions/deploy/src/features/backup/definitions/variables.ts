@@ -14,7 +14,10 @@ export async function readVariables(sql: Queryable): Promise<Variables> {
   return Object.fromEntries(rows.map(({ Variable_name: name = '', Value: value = '' }) => [name, value]));
 }
 
-/** Returns the variables that differ from their defaults. The others get the defaults of the restoring release. */
+/**
+ * Returns the global variables that differ from their defaults. A backup saves only these, so that after a restore all
+ * others have the defaults of the StarRocks release that runs then.
+ */
 export async function changedVariables(sql: Queryable, all: Variables): Promise<Variables> {
   const changed = (await sql.query(SHOW_VERBOSE_VARIABLES)).flatMap(row => {
     const { Variable_name: name = '' } = row;

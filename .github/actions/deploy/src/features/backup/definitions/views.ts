@@ -2,12 +2,13 @@ import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { DefinitionChange } from './send-changes.ts';
 import type { TableName } from './table-settings.ts';
 
-/** A view, a materialized view or an external table: it has no data in a backup. */
+/** A view, a materialized view or an external table. A backup saves only its CREATE statement, and no data. */
 export interface ViewDefinition extends TableName {
-  /** As SHOW PROC has it: `VIEW`, `MATERIALIZED_VIEW`, `MYSQL`. */
+  /** The object's type in SHOW PROC, such as `VIEW`, `MATERIALIZED_VIEW` or `MYSQL`. */
   readonly type: string;
   /**
-   * The output of SHOW CREATE TABLE, the only form in which StarRocks shows the query. Names may lack their database.
+   * The output of SHOW CREATE TABLE, the only form in which StarRocks shows a view's query. Table names in this text
+   * may lack their database prefix.
    */
   readonly text: string;
 }

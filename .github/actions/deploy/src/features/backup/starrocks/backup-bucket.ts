@@ -16,12 +16,12 @@ import {
   snapshotNamesOf,
 } from './manifest.ts';
 
-/** Objects that are read at the same time. */
+/** How many backups have their manifests read in parallel. */
 const PARALLEL_READS = 8;
 
 /** The backup folders of a cluster, complete or not. */
 export interface BucketContents {
-  /** The newest first. */
+  /** The backups, the newest first. */
   readonly backups: Backup[];
   /** Folders with a manifest that this release cannot read, so the snapshots that they need are unknown. */
   readonly unreadable: string[];
@@ -29,7 +29,10 @@ export interface BucketContents {
   readonly unfinished: string[];
 }
 
-/** The backups of all clusters with one name. Their folder is next to StarRocks' repository in the bucket. */
+/**
+ * Reads, writes and deletes a cluster's backups in the bucket. They are in a folder named after the cluster, next to
+ * the snapshots that StarRocks writes, so clusters with the same name share that folder.
+ */
 export class BackupBucket {
   readonly #client: BucketClient;
   readonly #folder: string;
@@ -47,14 +50,14 @@ export class BackupBucket {
     return this.#client.isByPath;
   }
 
-  /** @param name the backup's folder and the object: `20261224T010000Z/manifest.json` */
+  /** Writes an object. @param name its path in the cluster's folder, such as `20261224T010000Z/manifest.json` */
   write(name: string, content: string | Buffer): Promise<void> {
     return this.#client.write(`${this.#folder}${name}`, content);
   }
 
   /**
    * Returns the text of an object.
-   * @param name as for `write`
+   * @param name its path in the cluster's folder
    */
   async read(name: string): Promise<string> {
     return (await this.readBytes(name)).toString('utf8');
@@ -77,7 +80,7 @@ export class BackupBucket {
     return this.#client.delete(names.map(name => `${this.#folder}${name}`));
   }
 
-  /** Returns the names of all objects in a folder, as `read` takes them. */
+  /** Returns the paths of all objects in a folder, in the form that `read` accepts. */
   async names(folder: string): Promise<string[]> {
     return (await this.objects(folder)).map(({ name }) => `${folder}${name}`);
   }
@@ -129,16 +132,20 @@ export class BackupBucket {
     };
     const found = await Promise.all(written.map(folder => gate.run(() => read(folder))));
     return {
-      // A manual copy of a backup's folder does not count as another backup.
+      // Skip a folder whose manifest has another name: somebody has copied it by hand, and it is no separate backup.
       backups: found.flatMap((one, at) => (one !== null && one.name === written[at] ? one : [])),
       unreadable: written.filter((folder, at) => found[at]?.name !== folder || isManifestLost(found[at])),
       unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, BACKUP_OBJECTS.deleted)),
     };
   }
 
-  /** Reads a manifest, and compares it with its copy. @returns `fault`: a clause if they differ */
+  /**
+   * Reads a backup's manifest, and compares it with the second copy that each backup keeps.
+   * @returns the manifest, and in `fault` a clause for messages if it is missing or has changed
+   */
   async manifestOf(name: string): Promise<{ readonly manifest: BackupManifest | null; readonly fault: string | null }> {
-    // The copy is written last and deleted first, so a concurrent run never makes the manifest look lost.
+    // Read the manifest before its copy. The copy is written last and deleted first, so a run that writes or deletes
+    // the backup at this moment never makes the manifest look lost.
     const text = await this.find(`${name}/${BACKUP_OBJECTS.manifest}`);
     const copy = await this.find(`${name}/${BACKUP_OBJECTS.copy}`);
     const saved = parseBackupManifest(copy ?? '');
@@ -154,7 +161,7 @@ export class BackupBucket {
       : { manifest: lostManifestPlaceholder(name), fault: `${fault}, and has no copy` };
   }
 
-  /** The backup exists as soon as its manifest is written. */
+  /** Writes a backup's manifest, its second copy and the `done` marker. From then on the backup counts as existing. */
   async writeManifest(manifest: BackupManifest): Promise<void> {
     const text = `${JSON.stringify(manifest, null, 1)}\n`;
     for (const object of [BACKUP_OBJECTS.manifest, BACKUP_OBJECTS.copy])
@@ -163,15 +170,15 @@ export class BackupBucket {
   }
 
   /**
-   * Removes the manifest, so that the backup no longer exists. Leaves a record for `deleteRetired`, which may run
-   * later.
+   * Takes a backup out of the list of backups by removing its manifest. Leaves a record in its folder, from which
+   * `deleteRetired` deletes the data later.
    */
   async retire(backup: BackupManifest): Promise<void> {
     await this.write(`${backup.name}/${BACKUP_OBJECTS.deleted}`, JSON.stringify(backup));
     for (const object of [BACKUP_OBJECTS.copy, BACKUP_OBJECTS.manifest]) await this.remove(`${backup.name}/${object}`);
   }
 
-  /** Deletes the data of retired backups, also of those that an interrupted run has retired. */
+  /** Deletes the data of all backups that `retire` has marked for deletion, in this run or in an interrupted one. */
   async deleteRetired(): Promise<void> {
     const all = await this.names('');
     const needed = new Set((await this.backups()).flatMap(snapshotNamesOf));
@@ -203,13 +210,13 @@ const hasBackup = (has: (object: string) => boolean): boolean =>
   has(BACKUP_OBJECTS.manifest) ||
   (!has(BACKUP_OBJECTS.deleted) && [BACKUP_OBJECTS.copy, BACKUP_OBJECTS.done, BACKUP_OBJECTS.proof].some(has));
 
-/** Parses a backup's damage mark. The backup counts as damaged even if the mark's content cannot be read. */
+/** Parses the object that marks a backup as damaged. The backup counts as damaged even if the text is unreadable. */
 function readDamage(text: string): BackupDamage {
   try {
     const { why, by } = JSON.parse(text);
     if (typeof why === 'string') return { why, by: by === 'check' ? by : 'restore' };
   } catch {
-    // Fall through to the general reason.
+    // The text cannot be parsed, so return a generic reason below.
   }
   return { why: `it has a ${BACKUP_OBJECTS.damaged}`, by: 'restore' };
 }

@@ -14,7 +14,7 @@ import type { ClusterSql } from './cluster-sql.ts';
 export function repositoryProperties(settings: VolumeSettings, isByPath: boolean): Readonly<Record<string, string>> {
   const properties = withEndpointScheme(settings.properties);
   const address = properties['aws.s3.endpoint'];
-  // AWS requires the bucket in the host name.
+  // Never use path-style addresses with AWS, which requires the bucket's name in the host name.
   const needsPath = isByPath && address !== undefined && !/\.amazonaws\.com/.test(address);
   return {
     ...(needsPath && { 'aws.s3.enable_path_style_access': 'true' }),
@@ -40,9 +40,10 @@ export function checkKeysStayOutOfLogs(release: string, settings: VolumeSettings
 const sameFolder = (a: string, b: string): boolean => a.replace(/\/+$/, '') === b.replace(/\/+$/, '');
 
 /**
- * Points StarRocks' repository at the bucket. StarRocks can neither show nor change a repository's keys, so it is
- * dropped and created each time; that deletes nothing in the bucket. A repository that a job uses stays as it is.
- * @throws DeployError, without the keys
+ * Registers the bucket as a backup repository in StarRocks. An existing repository is dropped and created again,
+ * because StarRocks can neither show nor change its access keys; this deletes nothing in the bucket. A repository that
+ * a running job uses stays as it is.
+ * @throws DeployError, with the access keys removed from its message
  */
 export async function recreateRepository(
   sql: ClusterSql,

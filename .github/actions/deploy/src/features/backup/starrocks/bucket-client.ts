@@ -31,13 +31,13 @@ export interface BucketClientOptions {
 
 interface Request {
   readonly method: 'GET' | 'PUT' | 'POST';
-  /** The URL-encoded part after the bucket's address. */
+  /** The URL-encoded path and query that follow the bucket's base URL. */
   readonly path: string;
   readonly body?: string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** The limit of S3 for one request. */
+/** The most objects that S3 deletes in one request. */
 const DELETED_AT_ONCE = 1000;
 
 /**
@@ -48,9 +48,9 @@ export class BucketClient {
   readonly #settings: VolumeSettings;
   readonly #options: BucketClientOptions;
   readonly #login: BucketLogin;
-  /** The folder of the location, with its slash. */
+  /** The key prefix of the configured location, with a trailing slash; '' for the root of the bucket. */
   readonly #base: string;
-  /** The address at which the bucket has answered. */
+  /** The base URL at which the bucket has answered; null before the first successful request. */
   #address: string | null = null;
 
   constructor(settings: VolumeSettings, options: BucketClientOptions) {
@@ -102,8 +102,8 @@ export class BucketClient {
   }
 
   /**
-   * Yields the objects whose names begin with `folder` and `begin`, up to a thousand at a time, in the order of their
-   * names. Their names are without `folder`. The next page is on its way while the caller works.
+   * Lists the objects in `folder` whose names start with `begin`, sorted by name, in pages of up to a thousand. The
+   * names are relative to `folder`. The next page is fetched while the caller processes the current one.
    */
   async *objects(folder: string, begin = ''): AsyncGenerator<StoredObject[]> {
     const cut = this.#base.length + folder.length;
@@ -116,7 +116,10 @@ export class BucketClient {
     }
   }
 
-  /** Returns the distinct name parts between the prefix `begin` and the next slash, without listing each object. */
+  /**
+   * Returns the names of the folders that start with the prefix `begin`, without that prefix. This is cheaper than
+   * listing every object in them.
+   */
   async folders(begin: string): Promise<string[]> {
     const prefix = `${this.#base}${begin}`;
     const found = new Set<string>();
@@ -130,9 +133,9 @@ export class BucketClient {
   async *#pages(asked: Readonly<Record<string, string>>): AsyncGenerator<string> {
     const page = (token?: string): Promise<StorageResponse> => {
       const query = new URLSearchParams({ 'list-type': '2', ...asked, ...(token && { 'continuation-token': token }) });
-      // The request signature encodes a space as %20.
+      // Write spaces as %20 instead of `+`, because the request's signature is computed over that form.
       const coming = this.#ask({ method: 'GET', path: `?${query.toString().replaceAll('+', '%20')}` });
-      // The caller may stop before it waits for this page.
+      // Avoid an unhandled rejection: this page is fetched ahead, and the caller may stop without awaiting it.
       coming.catch(() => undefined);
       return coming;
     };
@@ -140,7 +143,7 @@ export class BucketClient {
       const answer: StorageResponse = await next;
       const token = /<NextContinuationToken>([^<]+)</.exec(answer.body)?.[1];
       const hasMore = answer.body.includes('<IsTruncated>true<');
-      // Never accept a truncated list: an object that is not listed counts as lost.
+      // Fail on a truncated listing, because an object that is not listed would be reported as lost.
       const isWhole = answer.body.includes('</ListBucketResult>') && (!hasMore || token !== undefined);
       if (answer.status >= 300 || !isWhole) throw refusedError('list its objects', answer);
       next = hasMore ? page(unescapeXml(token ?? '')) : null;
@@ -165,7 +168,7 @@ export class BucketClient {
     return this.#askMachines(request);
   }
 
-  /** Asks through each machine until one reaches the bucket. */
+  /** Sends the request through one machine of the cluster after another, until one of them reaches the bucket. */
   async #askMachines(request: Request): Promise<StorageResponse> {
     const { machines, timeoutMs } = this.#options;
     let last: unknown = null;
@@ -182,7 +185,7 @@ export class BucketClient {
     throw last ?? unreachableError(this.#settings.location);
   }
 
-  /** Tries each address that the bucket may have, until one has answered. */
+  /** Sends the request to each possible base URL of the bucket, and remembers the first URL that works. */
   async #send(service: StorageService, { path, ...request }: Request): Promise<StorageResponse | null> {
     const addresses = bucketUrls(service.endpoint, parseS3Location(this.#settings.location).bucket);
     const keys = await this.#login.keys(service);

@@ -8,7 +8,7 @@ import { isTransientFailure, SqlFailure } from '../../../remote/starrocks/sql-fa
 import { SqlSession } from '../../../remote/starrocks/sql-session.ts';
 
 interface Options extends FeQueryOptions {
-  /** The FEs whose machines are reached now. */
+  /** Returns the FEs whose machines are currently reachable over SSH. */
   readonly frontends: () => readonly MachineRoute[];
   /** Returns the address of the leader's machine; null if no FE answers. */
   readonly leader: () => Promise<string | null>;
@@ -45,8 +45,8 @@ export class ClusterSql {
   }
 
   /**
-   * Sends the statement to the leader, because other FEs would answer it from their own state instead of forwarding it.
-   * Falls back to another FE if the leader cannot be reached.
+   * Sends a statement to the leader FE. Use it for statements that other FEs would answer from their own state instead
+   * of forwarding them. Falls back to another FE if the leader cannot be reached.
    */
   async ofLeader(statement: string): Promise<SqlRow[]> {
     this.#leader = (await this.#options.leader()) ?? this.#leader;
@@ -88,14 +88,15 @@ export class ClusterSql {
   }
 
   /**
-   * Logs in to an FE and sets the session's variables. They are part of the login, so that an FE which hangs on a SET
-   * is skipped like one that refuses the login.
+   * Logs in to an FE and sets the session variables. Setting them counts as part of the login, so that an FE that hangs
+   * on a SET is skipped like one that refuses the login.
    */
   async #logIn(fe: MachineRoute): Promise<SqlConnection> {
     const { sql } = await logInToFe(sqlAccessToFe(fe, this.#options));
-    // Without a limit of its own, StarRocks goes on with a query that nobody waits for any more.
+    // Set the timeout in StarRocks too. Otherwise it would keep running a query after this client has given up.
     await sql.query(`SET query_timeout = ${this.#options.timeoutMs / 1000}`);
-    // Otherwise an FE may answer COUNT(*) from stored numbers, which are wrong for minutes after a restore.
+    // Make COUNT(*) scan the data. An FE may otherwise answer it from stored row counts, which are wrong for minutes
+    // after a restore.
     await sql.query('SET enable_rewrite_simple_agg_to_meta_scan = false');
     this.#at = fe.address;
     return sql;

@@ -14,9 +14,9 @@ import type { Database } from './snapshot-job.ts';
 import type { BackupProgressRecord } from './unfinished-backup.ts';
 
 /**
- * Copies databases into the bucket, all at once: their snapshots are then of nearly the same moment, and StarRocks
- * finishes them even if the run ends. The BEs upload one job after another, so a job counts as stalled only while all
- * jobs are.
+ * Runs the BACKUP jobs of several databases. All jobs are started together, so that their snapshots are of nearly the
+ * same moment, and so that StarRocks finishes them even if this run ends. A job counts as stalled only if no job makes
+ * progress, because the BEs upload one job after another.
  */
 export class BackupCopier {
   readonly #copies: readonly DatabaseCopy[];
@@ -48,7 +48,7 @@ export class BackupCopier {
     }
   }
 
-  /** Waits for all databases, but not beyond this moment. @returns whether they have ended */
+  /** Waits until all databases are copied or have failed, but not beyond `moment`. @returns false if time ran out */
   async waitUntil(moment: Date): Promise<boolean> {
     do await this.#advance();
     while (this.#open.length > 0 && new Date() < moment);
@@ -124,14 +124,16 @@ export interface UploadMeasurement {
 /** The number of polls between two measurements of the upload. A small upload ends before the first one. */
 const POLLS_PER_READING = 10;
 /**
- * The pause after measuring the upload is this many times as long as the measurement took. Measuring lists the bucket,
- * and a million objects take a thousand requests.
+ * The pause after measuring the upload, as a multiple of the time that the measurement took. Measuring is expensive: it
+ * lists the bucket, which takes a thousand requests for a million objects.
  */
 const PAUSE_FACTOR = 20;
 /** The number of measurements over which the upload rate is averaged. */
 const WINDOW = 20;
 
-/** Measures how much of a backup the bucket has. StarRocks only tells how many tablets are left. */
+/**
+ * Measures upload progress in bytes by listing the bucket, because StarRocks reports only how many tablets are left.
+ */
 class UploadMeter {
   readonly #to: CopyContext;
   /** By snapshot: its expected size, its size in the bucket, and whether it was finished when it was listed. */

@@ -47,11 +47,11 @@ export interface FinishedCopy extends CopiedDatabase {
   /** The row counts of the partitions that were counted at the version that the snapshot holds. */
   readonly rows: RowCounts;
   readonly missing: readonly MissingData[];
-  /** An interrupted run began this copy. */
+  /** True if an earlier, interrupted run started this snapshot. */
   readonly resumed: boolean;
 }
 
-/** Why a database is not copied. */
+/** The reason why the backup of one database failed. */
 interface Failure {
   readonly error: DeployError;
   /** The error of the BEs, if they could not write to the bucket. */
@@ -59,7 +59,10 @@ interface Failure {
 }
 
 const TRIES = 2;
-/** A BE phase that shows no error may stall this many times `stillMs`. The leader's own phases take only seconds. */
+/**
+ * How long a backup job may show no progress and no error while the BEs take or upload the snapshot, as a multiple of
+ * `JobPollingSettings.stillMs`. The job's other phases run on the leader FE and take only seconds.
+ */
 const BE_WORK_FACTOR = 6;
 
 /**
@@ -68,13 +71,13 @@ const BE_WORK_FACTOR = 6;
  */
 export class DatabaseCopy {
   readonly database: Database;
-  /** null while no snapshot is in progress. */
+  /** The snapshot that was started for this database; null before it starts and between attempts. */
   begun: StartedSnapshot | null;
   /** The result; null until the copy has ended. */
   end: FinishedCopy | Failure | null = null;
   /** The current activity, for the progress display. */
   doing = 'beginning';
-  /** The error of a task that StarRocks is retrying. */
+  /** The error of a BE's subtask of the backup job, while StarRocks retries that subtask; otherwise null. */
   error: string | null = null;
   /** Whether the database needs a snapshot and no other job blocks it. */
   isDue = false;
@@ -90,7 +93,7 @@ export class DatabaseCopy {
     this.#to = to;
   }
 
-  /** Changes while the job makes progress. */
+  /** A text that changes whenever the backup job makes progress. Comparing it over time reveals a stalled job. */
   get signOfLife(): string {
     return `${this.#row?.['SnapshotName']} ${progressFingerprint(this.#row ?? {})}`;
   }
@@ -99,7 +102,7 @@ export class DatabaseCopy {
     return this.end === null && this.doing === 'uploading';
   }
 
-  /** Reads the row of the last job. */
+  /** Reads the state of the database's latest backup job from SHOW BACKUP. */
   readJobRow(): Promise<void> {
     return this.#alone(async () => {
       this.#row = await lastBackupJob(this.#to.sql, this.database);
@@ -107,7 +110,7 @@ export class DatabaseCopy {
   }
 
   /**
-   * Reacts to the row that `readJobRow` has read.
+   * Acts on the job state that `readJobRow` has read: keeps waiting, finishes the copy, retries it or gives up.
    * @param stillMs for how long no job has made progress
    */
   handleJobRow(stillMs: number): Promise<void> {
@@ -145,7 +148,8 @@ export class DatabaseCopy {
     this.doing = `waiting until the backup ${other} has ended`;
     const why = this.#overdue(row, stillMs);
     if (why === null) return;
-    // FE metadata restored from a backup contains that backup's own job, which stays pending for ever.
+    // Cancel a stalled pending job if this program named its snapshot. FE metadata that was restored from a backup
+    // still contains the job of that backup, which would stay pending for ever.
     if (state === 'PENDING' && snapshotStartTime(other) !== null) return this.#cancel();
     const hint = `If nobody needs it, run \`CANCEL BACKUP FROM ${this.database.name}\`, and back up again.`;
     throw notCopiedError(this.database, `the backup ${other} is in the way, and ${why}`, hint);
@@ -167,7 +171,8 @@ export class DatabaseCopy {
       return this.#again(overdue);
     }
     [this.doing, this.error] = [now.doing, now.error];
-    // After these states the snapshot is taken and only the upload remains, so count the rows now.
+    // Count the rows as soon as the job is past PENDING and SNAPSHOTING: the snapshot has just been taken then, and
+    // only the upload remains.
     if (!/^(PENDING|SNAPSHOTING)$/.test(row['State'] ?? '')) await this.#counted(begun);
   }
 
@@ -200,7 +205,7 @@ export class DatabaseCopy {
   }
 
   /**
-   * Reads from the snapshot itself which tables and versions it holds.
+   * Ends the copy by reading from the bucket which tables and partition versions the snapshot holds.
    * @param absent the reason to give if the bucket does not have the snapshot
    */
   async #finish(begun: StartedSnapshot, absent: string): Promise<void> {

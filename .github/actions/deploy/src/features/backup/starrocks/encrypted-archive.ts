@@ -10,7 +10,7 @@ import { DeployError } from '../../../base/error.ts';
  */
 export interface EncryptedArchive {
   readonly parts: number;
-  /** The hash of the unencrypted archive. Only a holder of the key can forge objects that match it. */
+  /** The SHA-256 of the unencrypted archive. Without the encryption key, nobody can forge objects that match it. */
   readonly sha256: string;
 }
 
@@ -24,7 +24,9 @@ export interface ArchiveLocation {
   readonly key: string;
 }
 
-/** Each object must get through SSH within the limit of one query. */
+/**
+ * The size of one part of the archive. It is small because each part must pass through SSH within the query timeout.
+ */
 const PART_BYTES = 4 * 2 ** 20;
 const SALTED = Buffer.from('Salted__');
 const SALT_BYTES = 8;
@@ -38,7 +40,8 @@ function keyAndVector(key: string, salt: Buffer): [Buffer, Buffer] {
 }
 
 /**
- * Encrypts and uploads an archive of any size, with one object in memory. Passes on errors of the archive or bucket.
+ * Compresses, encrypts and uploads an archive of any size, and holds only one part in memory at a time. Errors from
+ * reading the archive or from writing to the bucket are rethrown.
  */
 export async function uploadEncrypted(
   archive: AsyncIterable<Buffer>,
@@ -71,7 +74,7 @@ export async function uploadEncrypted(
 }
 
 /**
- * Yields the archive.
+ * Downloads, decrypts and decompresses an archive, and yields it in chunks.
  * @throws DeployError E_METADATA, at the latest after the last byte, if the key is wrong or an object has changed;
  * E_STORAGE if one is missing
  */
@@ -87,7 +90,7 @@ export async function* downloadDecrypted(
   };
   const decipher: Transform = createDecipheriv(CIPHER, ...keyAndVector(key, first.subarray(SALTED.length, start)));
   const plain = createGunzip();
-  // Any error here also surfaces in the loop below.
+  // Ignore the pipeline's rejection, because the same error is thrown by the loop over `plain` below.
   pipeline(Readable.from(downloaded(), { highWaterMark: 1 }), decipher, plain).catch(() => undefined);
   const hash = createHash('sha256');
   try {

@@ -1,11 +1,11 @@
 import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import type { EncryptedArchive } from './encrypted-archive.ts';
 
-/** An image of the metadata of the FEs. */
+/** An image (checkpoint) of the FE metadata that a backup holds as an encrypted archive. */
 export interface SavedMetadata extends EncryptedArchive {
-  /** The machine whose FE had it. */
+  /** The address of the FE's machine from which the image was copied. */
   readonly host: string;
-  /** The last entry of the journal that it holds. */
+  /** The number of the image, which is the id of the last edit log entry that it includes. */
   readonly image: number;
 }
 
@@ -13,7 +13,7 @@ export interface SavedMetadata extends EncryptedArchive {
 export interface StoredObject {
   readonly name: string;
   readonly size: number;
-  /** The digest that the bucket keeps, without quotes. */
+  /** The object's ETag, without quotes. */
   readonly etag: string;
 }
 
@@ -21,11 +21,11 @@ export interface StoredObject {
 export interface FileList {
   readonly objects: number;
   readonly bytes: number;
-  /** Sorted by object name. `last` is the name of a part's last object. */
+  /** The parts of the list, sorted by object name. `last` is the name of the last object in a part. */
   readonly parts: readonly { readonly last: string; readonly sha256: string }[];
   /** By table, the prefix of its objects' names. */
   readonly folders: Readonly<Record<string, string>>;
-  /** Files that were missing already when the run listed the snapshot. */
+  /** The files that were already missing from the bucket when this list was made. */
   readonly gaps: readonly FileLoss[];
 }
 
@@ -34,7 +34,7 @@ export interface FileLoss {
   /** The table that needs these objects; null if every table does. */
   readonly table: string | null;
   readonly count: number;
-  /** A clause that describes the first of them. */
+  /** Describes the first affected object for a message, such as `the tablet 10023 is missing`. */
   readonly first: string;
 }
 
@@ -43,43 +43,43 @@ export interface CopiedDatabase {
   /** The snapshot in StarRocks' repository. RESTORE needs both its name and `timestamp`. */
   readonly snapshot: string;
   readonly timestamp: string;
-  /** The moment of the data, ISO 8601. */
+  /** The time at which the snapshot was started, in ISO 8601. */
   readonly as_of: string;
   readonly tables: readonly string[];
-  /** Absent in format 1. */
+  /** The list of the snapshot's files; absent in old backups (manifest format 1). */
   readonly files?: FileList;
 }
 
-/** The format that this release writes. */
+/** The version of the manifest format that this release of the program writes. */
 export const MANIFEST_FORMAT = 2;
 
 /** Describes a backup. It is written last: without it there is no backup, whatever else the bucket holds. */
 export interface BackupManifest {
-  /** Format 1 has no file lists and no cluster id. */
+  /** The version of the manifest format. Version 1 has no file lists and no cluster id. */
   readonly format: 1 | typeof MANIFEST_FORMAT;
-  /** The folder of the backup: when it was begun, as `20261224T010000Z`. */
+  /** The name of the backup and of its folder: its start time, such as `20261224T010000Z`. */
   readonly name: string;
   readonly cluster: string;
   /** ClusterId of SHOW FRONTENDS. A re-created cluster has the same name but another id. */
   readonly cluster_id?: string;
-  /** The StarRocks release that wrote it. */
+  /** The StarRocks release that the cluster ran when the backup was made. */
   readonly release: string;
   readonly repository: string;
   readonly databases: Readonly<Record<string, CopiedDatabase>>;
-  /** The databases that were asked for; absent for all. */
+  /** The databases that the user selected for this backup; absent if it covers all databases. */
   readonly chosen?: readonly string[];
-  /** The other objects in its folder. Absent in format 1. */
+  /** The objects in the backup's folder besides the manifest; absent in old backups (manifest format 1). */
   readonly objects?: readonly StoredObject[];
-  /** Databases and tables whose data is not in it, each with the reason. */
+  /** The databases and tables whose data could not be backed up, each with the reason. */
   readonly missing: readonly MissingData[];
-  /** Absent if it could not be copied. */
+  /** The saved FE metadata; absent if it could not be copied. */
   readonly metadata?: SavedMetadata;
   /** Where StarRocks' snapshot of the whole cluster is; only if the data is on object storage. */
   readonly cluster_snapshot?: string;
 }
 
 export interface MissingData {
-  /** `sales` or `sales.orders` */
+  /** The name of the database or table, such as `sales` or `sales.orders`. */
   readonly what: string;
   readonly why: string;
 }
@@ -89,8 +89,9 @@ export interface BackupDamage {
   /** The reason, as a clause for messages. */
   readonly why: string;
   /**
-   * How the damage was found. `check`: by a file check; it clears when the objects are back. `restore`: by a restore;
-   * it is permanent. `manifest`: while reading the manifest; no run has recorded it yet.
+   * How the damage was found. `check`: a file check found it, and the backup counts as intact again once the files are
+   * back. `restore`: a restore found it, and the backup stays damaged for good. `manifest`: it was noticed while
+   * reading the manifest, and no run has recorded it in the bucket yet.
    */
   readonly by: 'check' | 'restore' | 'manifest';
 }
@@ -111,7 +112,7 @@ export function backupFlaw({ damaged, missing }: Backup): string | null {
   return lacking.length === 0 ? null : `lacks ${abbreviateList(lacking, 3)}`;
 }
 
-/** Returns the backups that count: those of this cluster that lack nothing and are not damaged. */
+/** Returns the backups that this cluster made and that are complete and undamaged. */
 export const goodBackups = (all: readonly Backup[]): Backup[] =>
   all.filter(one => one.foreign !== true && backupFlaw(one) === null);
 
@@ -120,9 +121,9 @@ export const BACKUP_OBJECTS = {
   manifest: 'manifest.json',
   definitions: 'definitions.sql',
   rows: 'rows.json',
-  /** Users, grants, views and the like, as JSON. Format 1 has definitions.sql instead. */
+  /** The users, grants, views and settings, as JSON. Old backups (manifest format 1) have definitions.sql instead. */
   catalog: 'definitions.json',
-  /** A second copy of the manifest, which reveals and replaces a lost or changed one. */
+  /** A second copy of the manifest. It is used to detect a lost or changed manifest, and is then read in its place. */
   copy: 'manifest.copy.json',
   /** Written after the manifest. It distinguishes a backup that lost both manifests from an interrupted run. */
   done: 'done',
@@ -150,7 +151,7 @@ export const snapshotNamesOf = ({ databases }: BackupManifest): string[] =>
 /** Returns the name of the cluster's backup repository in StarRocks, which allows no hyphens. */
 export const repositoryName = (cluster: string): string => `backup_${cluster.replaceAll('-', '_')}`;
 
-/** Replaces a manifest that is lost along with its copy. The contents of that backup are unknown. */
+/** Returns an empty manifest that stands in for a backup that has lost both copies of its manifest. */
 export const lostManifestPlaceholder = (name: string): BackupManifest => ({
   format: MANIFEST_FORMAT,
   name,
@@ -164,11 +165,11 @@ export const lostManifestPlaceholder = (name: string): BackupManifest => ({
 
 export const isManifestLost = ({ cluster }: BackupManifest): boolean => cluster === '';
 
-/** Whether a later release has written this manifest. */
+/** Whether a manifest has a newer format than this release of the program can read. */
 export const isManifestFromNewerRelease = (text: string): boolean =>
   Number(/^\s*\{\s*"format":\s*(\d+)/.exec(text)?.[1]) > MANIFEST_FORMAT;
 
-/** @returns null if it is no manifest that this release can read */
+/** Parses a backup's manifest. @returns null if the text is invalid or has an unknown format */
 export function parseBackupManifest(text: string): BackupManifest | null {
   try {
     const found = JSON.parse(text);

@@ -8,11 +8,11 @@ import {
   goodBackups,
 } from './manifest.ts';
 
-/** What tells a cluster from another one of the same name. */
+/** The facts that distinguish a cluster from another cluster of the same name. */
 export interface ClusterIdentity {
-  /** null if the machines hold no cluster. */
+  /** StarRocks' cluster id; null if the machines hold no cluster. */
   readonly id: string | null;
-  /** null if no FE has answered. */
+  /** The FEs from SHOW FRONTENDS; null if no FE has answered. */
   readonly frontends: readonly Pick<FrontendRow, 'name' | 'host'>[] | null;
 }
 
@@ -45,7 +45,7 @@ function isOwn(backup: Backup, { id, frontends }: ClusterIdentity): boolean {
   return frontends.some(({ name, host }) => (from === undefined || host === from) && joinedAt(name) < begun);
 }
 
-/** An FE is named `10.0.0.1_9010_1797537215440`, with the time in ms at which it was added. */
+/** Returns when an FE was added to the cluster, in ms. That time ends its name, as in `10.0.0.1_9010_1797537215440`. */
 const joinedAt = (name: string): number => Number(/_(\d{13})$/.exec(name)?.[1] ?? 0);
 
 /** The state of a cluster's backups, which `status` and the alerts report. */
@@ -57,8 +57,9 @@ export interface BackupHealth {
 }
 
 /**
- * @param all the newest first
- * @param wanted the databases that cluster.yaml chooses; a backup of fewer databases is ignored
+ * Returns this cluster's good backups, and its newest backup if that one is damaged or incomplete.
+ * @param all all backups, the newest first
+ * @param wanted the databases that cluster.yaml wants backed up; a backup that does not cover them all is ignored
  */
 export function backupHealth(all: readonly Backup[], wanted: DatabaseChoice): BackupHealth {
   const own = all.filter(one => one.foreign !== true && coversDatabases(one.chosen, wanted));

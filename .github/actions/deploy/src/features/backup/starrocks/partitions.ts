@@ -4,9 +4,12 @@ import type { ClusterSql } from './cluster-sql.ts';
 
 /** Identifies one state of a partition's rows. */
 export interface PartitionVersion {
-  /** Starts at 1, and rises with each load. */
+  /** The partition's data version, which starts at 1 and rises with each load. */
   readonly version: number;
-  /** The partition's ids. INSERT OVERWRITE and TRUNCATE replace a partition with one that may have the same version. */
+  /**
+   * The ids of the partition's sub-partitions, separated by spaces. The version alone is not enough, because INSERT
+   * OVERWRITE and TRUNCATE replace a partition with a new one that may have the same version.
+   */
   readonly ids: string;
 }
 
@@ -15,10 +18,10 @@ export interface Partition extends PartitionVersion {
   readonly bytes: number;
 }
 
-/** By table name, then by partition name. */
+/** The partitions of a database, by table name and then by partition name. */
 export type PartitionsByTable = ReadonlyMap<string, ReadonlyMap<string, Partition>>;
 
-/** A table with expression partitioning also has this partition, which never holds a row. */
+/** The name of the placeholder partition, always empty, that StarRocks adds to a table with expression partitioning. */
 export const SHADOW_PARTITION = '$shadow_automatic_partition';
 
 interface SubPartition {

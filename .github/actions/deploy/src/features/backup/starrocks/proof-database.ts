@@ -11,7 +11,7 @@ import { readExistingTables } from './restore-database.ts';
 interface ProofContext {
   readonly sql: ClusterSql;
   readonly bucket: BackupBucket;
-  /** The interval between a run's heartbeats. */
+  /** The interval at which a test restore updates its record in the bucket, to show other runs that it is alive. */
   readonly beatMs: number;
 }
 
@@ -41,7 +41,8 @@ export async function withTestRestoreDatabase<T>(
   const database = `backup_proof_${randomBytes(12).toString('hex')}`;
   const tell = (beat: number) =>
     bucket.write(recordName(database), JSON.stringify({ tables, beat } satisfies ProofRecord));
-  // Write the record to the bucket first: if this run is killed, a later run needs the record to drop the database.
+  // Record the temporary database in the bucket before creating it. If this run is killed, a later run needs that
+  // record to drop the database.
   await tell(0);
   let beat = 0;
   let told: Promise<unknown> = Promise.resolve();
@@ -54,8 +55,8 @@ export async function withTestRestoreDatabase<T>(
     return dropProofDatabase(database, tables, means);
   };
   try {
-    // No IF NOT EXISTS, because this run may drop only a database that it created. "Already exists" is tolerated,
-    // because a retry can send the statement twice.
+    // Create the database without IF NOT EXISTS, because this run may drop only a database that it created. The error
+    // "already exists" is still ignored, because a retry can send the statement twice.
     await sql.query(`CREATE DATABASE ${sqlName(database)}`).catch(error => {
       if (!(error instanceof SqlFailure) || error.fault !== 'already-exists') throw error;
     });
@@ -120,7 +121,7 @@ async function dropProofDatabase(
       for (const table of tables) await sql.query(`DROP TABLE IF EXISTS ${name}.${sqlName(table)} FORCE`);
       const others = (await present()) ?? [];
       if (others.length > 0) return `The database ${database} stays, because somebody has made ${others[0]} in it.`;
-      // Without FORCE, so that a table that somebody creates there at this moment can be recovered.
+      // Drop the database without FORCE, so that a table that somebody is just creating in it can be recovered.
       await sql.query(`DROP DATABASE IF EXISTS ${name}`);
     }
     await bucket.remove(recordName(database));

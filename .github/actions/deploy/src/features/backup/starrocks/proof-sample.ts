@@ -6,11 +6,11 @@ import type { BackupManifest } from './manifest.ts';
 import { readPartitions } from './partitions.ts';
 import { isRowCountStillValid, type RowCounts } from './row-counts.ts';
 
-/** A partition of a backup whose rows were counted. */
+/** A partition that a test restore can use as a sample, because the backup recorded its row count. */
 export interface SamplePartition {
   readonly database: string;
   readonly table: string;
-  /** Its name; null if it is the whole table. */
+  /** The partition's name; null for an unpartitioned table, which is restored as a whole. */
   readonly partition: string | null;
   /** The size of one replica. */
   readonly bytes: number;
@@ -25,8 +25,8 @@ const MAX_TABLES = 5;
 const MAX_SHARE_OF_FREE_SPACE = 0.1;
 
 /**
- * Chooses the partitions for a test restore: of one database, one for each table, so that even a large cluster can
- * afford the test.
+ * Chooses a small sample for a test restore, so that even a large cluster can afford the test. All chosen partitions
+ * are from one database, with at most one from each table.
  * @param seed a different seed chooses different partitions
  * @param free the free bytes of the fullest BE
  */
@@ -54,13 +54,14 @@ export function chooseSamplePartitions(all: readonly SamplePartition[], seed: st
 }
 
 interface Sizes {
-  /** Bytes of a partition, and of its whole table. */
+  /** The partition's size in bytes. `table` holds the size of its whole table. */
   partition: number;
   readonly table: { bytes: number };
 }
 
 /**
- * Returns the sizes in a snapshot by partition id. The live cluster's sizes may be much smaller, or not yet reported.
+ * Returns the size of each partition in a snapshot, by partition id. The sizes are taken from the bucket, because those
+ * in the running cluster may be much smaller by now, or not yet reported.
  */
 async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<ReadonlyMap<string, Sizes>> {
   const tables = new Map<string, Sizes['table']>();
@@ -121,11 +122,15 @@ export interface PartitionRef {
   readonly partition: string | null;
 }
 
-/** Types whose values always print the same. Aggregated floats do not, because their sum depends on the order. */
+/**
+ * The column types that go into the checksum, because their values always print the same. Floats are left out: an
+ * aggregated float depends on the order in which it was summed.
+ */
 const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date|datetime|char|varchar)\b/i;
 
 /**
- * Compares the values of two partitions by a checksum. @returns null if that cannot be done within the limit of a query
+ * Compares the values of two partitions by a checksum.
+ * @returns null if they have no comparable column, or if a query fails or times out
  */
 export async function partitionsHaveSameValues(
   sql: ClusterSql,
@@ -150,7 +155,10 @@ async function columnsOf(sql: ClusterSql, place: PartitionRef): Promise<Readonly
   return new Map(rows.map(({ Field: name = '', Type: type = '' }) => [name, type]));
 }
 
-/** The checksum ignores the order of rows. NULLs are replaced, because one would make its row's hash NULL. */
+/**
+ * Returns the row count and a checksum of a partition, which does not depend on the order of the rows. NULL values are
+ * replaced with `~`, because one NULL would make the hash of its whole row NULL.
+ */
 async function checksum(sql: ClusterSql, place: PartitionRef, columns: readonly string[]): Promise<string | null> {
   const values = columns.map(name => `IFNULL(CAST(${sqlName(name)} AS STRING), '~')`);
   const partition = place.partition === null ? '' : ` PARTITION (${sqlName(place.partition)})`;

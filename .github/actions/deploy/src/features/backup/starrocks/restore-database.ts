@@ -15,16 +15,18 @@ import { JOB_LIMIT_SECONDS } from './snapshot-job.ts';
 
 export interface RestoreContext
   extends Pick<JobContext, 'sql' | 'repository' | 'underLock' | 'doing' | 'signal' | 'pace'> {
-  /** Replicas of each tablet. */
+  /** The number of replicas that each restored tablet gets. */
   readonly replicas: number;
 }
 
 export interface RestoredTables {
-  /** By the name of the restored table. */
+  /** For each restored table, by name, how its row counts compare with the backup. */
   readonly tables: ReadonlyMap<string, RowComparison>;
-  /** The kinds of expiry that were switched off, by the name of the restored table. */
+  /**
+   * For each restored table, by name, the partition expiry properties that were switched off, with their old values.
+   */
   readonly held: ReadonlyMap<string, PartitionExpiry>;
-  /** The kinds of expiry that StarRocks refused to switch off. */
+  /** The changes that were to switch off partition expiry, but that StarRocks refused. */
   readonly notHeld: readonly RefusedChange[];
 }
 
@@ -41,7 +43,8 @@ export async function restoreDatabase(
   const { sql, underLock } = to;
   await underLock(async () => {
     await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(plan.to)}`);
-    // Hours may have passed since planning, and RESTORE overwrites existing tables.
+    // Check again that the target names are free: hours may have passed since planning, and RESTORE overwrites existing
+    // tables.
     const there = (await readExistingTables(sql)).get(plan.to) ?? [];
     const taken = plan.isWhole ? there : plan.tables.map(table => table.to).filter(name => there.includes(name));
     if (taken[0] !== undefined) throw notRestoredError(plan, `somebody has made ${plan.to}.${taken[0]} meanwhile`);
@@ -54,7 +57,10 @@ export async function restoreDatabase(
   return finishRestore(plan, counts, to);
 }
 
-/** Does the rest of `restoreDatabase` for a RESTORE that has begun, in this run or in an earlier one. */
+/**
+ * Waits for a RESTORE that this run or an earlier one has sent. Then switches off partition expiry on the restored
+ * tables, and compares their row counts with the backup.
+ */
 export async function finishRestore(plan: RestorePlan, counts: RowCounts, to: RestoreContext): Promise<RestoredTables> {
   const { sql, doing } = to;
   const failure = await waitForRestore({ database: plan.to, snapshot: plan.snapshot }, to);

@@ -8,20 +8,29 @@ import { type ExistingTables, type RestorePlan, type RestoreScope, withRestoredS
 import type { RowCounts } from './row-counts.ts';
 import { JOB_LIMIT_SECONDS, jobProgress, progressFingerprint, taskErrors, unfinishedTasks } from './snapshot-job.ts';
 
-/** Why a restore has ended without its tables. `lost`: the bucket lacks a file of the snapshot. */
+/** The reason why a restore job failed. The kind `lost` means that the bucket lacks a file of the snapshot. */
 export interface RestoreFailure {
   readonly kind: 'lost' | 'failed';
   readonly why: string;
 }
 
-/** The BEs' errors for a missing data file, tablet, header, or file of changed columns. They would retry for ever. */
+/**
+ * Matches the errors that a BE reports when the snapshot lacks a data file, a tablet, a header, or a file of changed
+ * columns. The restore is cancelled on such an error, because the BE would retry for ever.
+ */
 const MISSING_FILE_ERROR =
   /No such file or directory|get nothing from remote path|fail to find header or meta file|file: \S+ does not exist/;
 
-/** StarRocks makes all tablets before it leaves PENDING, so it gets this many times `stillMs` for that. */
+/**
+ * How long a restore job may stay in PENDING, as a multiple of `JobPollingSettings.stillMs`. It needs extra time there,
+ * because StarRocks creates all tablets in that state.
+ */
 const PENDING_FACTOR = 6;
 
-/** Returns the last restore of a database; undefined if there was none. Only the leader knows its tasks. */
+/**
+ * Returns the SHOW RESTORE row of a database's last restore job; undefined if there was none. Asks the leader FE,
+ * because only the leader knows the job's subtasks.
+ */
 const lastRestoreJob = async (sql: ClusterSql, database: string): Promise<SqlRow | undefined> =>
   (await sql.ofLeader(`SHOW RESTORE FROM ${sqlName(database)}`))[0];
 
@@ -76,7 +85,7 @@ interface RestoreSituation {
   readonly present: ExistingTables;
   /** The row counts that the backup recorded for this database. */
   readonly counts: RowCounts;
-  /** Another cluster has made the backup, so its ids mean nothing here. */
+  /** True if another cluster made the backup. Its partition ids then cannot be compared with this cluster's. */
   readonly isForeign: boolean;
 }
 
@@ -100,7 +109,7 @@ async function isBegun(
   if (there === undefined) return false;
   const { Label: label, State: state } = (await lastRestoreJob(sql, plan.to)) ?? {};
   if (label !== plan.snapshot || state === 'CANCELLED') return false;
-  // In its first seconds, a job has made no table yet.
+  // A restore job that has just started has created no table yet, so there are no tables to compare.
   if (state === 'PENDING' && there.length === 0) return part.kind !== 'table';
   if (!plan.tables.every(({ to }) => there.includes(to))) return false;
   const partitions = await readPartitions(sql, plan.to);
@@ -111,10 +120,11 @@ async function isBegun(
       return { isOriginal: !isForeign && now !== undefined && now.ids === ids, isUntouched: now?.version === version };
     }),
   );
-  // A partition with its original id was not restored, because a restore assigns new ids. The earlier job then restored
-  // something else: another table of the snapshot, or a copy.
+  // If a partition still has the id that the backup recorded, it is the original, because a restore assigns new ids.
+  // The earlier job must then have restored something else: another table, or a copy under another name.
   if (compared.some(({ isOriginal }) => isOriginal)) return false;
   if (part.kind === 'all' || state !== 'FINISHED') return isForeign || compared.length > 0;
-  // A write since that restore may be the very mistake that the user wants to undo, so restore again.
+  // Reuse the finished restore only if nothing was written to its tables since. Such a write may be the very mistake
+  // that the user now wants to undo by restoring again.
   return compared.length > 0 && compared.every(({ isUntouched }) => isUntouched);
 }

@@ -10,7 +10,7 @@ export type ExistingTables = ReadonlyMap<string, readonly string[]>;
 interface RestoredTable {
   readonly from: string;
   readonly to: string;
-  /** If absent, the whole table is restored. */
+  /** The only partition to restore; if absent, the whole table is restored. */
   readonly partition?: string;
 }
 
@@ -27,7 +27,7 @@ export interface RestorePlan extends Pick<CopiedDatabase, 'snapshot' | 'timestam
 
 /** The part of a backup that the user asks to restore. */
 export type RestoreScope =
-  /** Includes users and all other cluster-wide definitions. `databases` is null for every database. */
+  /** `all` also restores users and other cluster-wide objects. Its `databases` is null for every database. */
   | { readonly kind: 'all'; readonly databases: readonly string[] | null }
   | { readonly kind: 'database'; readonly database: string }
   | { readonly kind: 'table'; readonly database: string; readonly table: string };
@@ -39,6 +39,7 @@ export const RESTORE_ALL = 'all';
 export const RESTORED_SUFFIX = '_restored';
 
 /**
+ * Parses the argument of the `restore` command, which says what to restore.
  * @param what `all`, a database, or a table as `sales.orders`; names may be in backquotes, as in SQL
  * @param databases the value of `--databases`
  * @throws DeployError E_INPUT if `databases` is given with anything but `all`
@@ -67,9 +68,9 @@ export const scopeHasDatabase = (part: RestoreScope, name: string): boolean =>
   part.kind === 'all' ? (part.databases?.includes(name) ?? true) : part.database === name;
 
 /**
- * Returns the plans that restore a part of a backup under its original names.
- * @param withoutData databases of which the backup has only definitions
- * @throws DeployError E_RESTORE if the backup lacks the part
+ * Returns one restore plan for each database in `part`, with the original database and table names as targets.
+ * @param withoutData databases for which the backup has no data, only views, grants or settings
+ * @throws DeployError E_RESTORE if the backup lacks the requested database or table
  */
 export function plansUnderOriginalNames(
   part: RestoreScope,
@@ -105,7 +106,7 @@ export function plansUnderOriginalNames(
     }));
 }
 
-/** Returns the same plan with the names to use when the original names are taken. */
+/** Returns the plan with `_restored` appended to its target names, for use when the original names are taken. */
 export const withRestoredSuffix = (plan: RestorePlan): RestorePlan =>
   plan.isWhole
     ? { ...plan, to: `${plan.to}${RESTORED_SUFFIX}`, isWhole: false }
@@ -142,8 +143,9 @@ export function planRestore(part: RestoreScope, plans: readonly RestorePlan[], p
 }
 
 /**
- * Suggests RECOVER, because StarRocks keeps dropped objects for a day. It does not check the recycle bin: only recent
- * releases show it, and 4.1 fails to once it holds a database.
+ * Returns advice to try RECOVER before restoring a missing database or table, because StarRocks keeps dropped objects
+ * in a recycle bin for a day. It does not look into the bin: only recent releases can list it, and on 4.1 the listing
+ * fails once the bin holds a database.
  * @returns null if the database or table exists
  */
 export function recycleBinAdvice(part: RestoreScope, present: ExistingTables): string | null {
@@ -158,7 +160,10 @@ export function recycleBinAdvice(part: RestoreScope, present: ExistingTables): s
 const restoreError = (message: string, hint: string): DeployError =>
   new DeployError({ code: 'E_RESTORE', message, hint });
 
-/** Returns the table, as `sales.orders`, of which this plan restores a copy; null if it restores no copy of a table. */
+/**
+ * If the plan restores a table as a copy under another name, returns the original's name, such as `sales.orders`.
+ * Otherwise returns null.
+ */
 export const tableWithRestoredCopy = ({ from, tables }: RestorePlan): string | null => {
   const [table] = tables;
   return table === undefined || table.from === table.to ? null : `${from}.${table.from}`;

@@ -7,7 +7,7 @@ import { type Partition, type PartitionVersion, readPartitions, SHADOW_PARTITION
  */
 export type PartitionCount = readonly [version: number, rows: number, ids?: string];
 
-/** By table and partition. */
+/** The row counts of a database, by table name and then by partition name. */
 export type RowCounts = Readonly<Record<string, Readonly<Record<string, PartitionCount>>>>;
 
 const PARTITIONS_PER_QUERY = 50;
@@ -17,8 +17,9 @@ const EMPTY_VERSION = 1;
 const MAX_UNANSWERED_QUERIES = 3;
 
 /**
- * Counts the rows of each partition, so that a restore can be verified: a restored partition keeps the version that it
- * had in the backup. Omits partitions that are written to meanwhile, or whose count times out.
+ * Counts the rows of each partition, and records its version, so that a restore can be verified. Counts can be matched
+ * by version, because a restored partition keeps the version that it had in the backup. Omits partitions that are
+ * written to meanwhile, or whose count times out.
  */
 export async function countPartitionRows(sql: ClusterSql, name: string, tables: readonly string[]): Promise<RowCounts> {
   const before = await readPartitions(sql, name);
@@ -85,7 +86,7 @@ export interface RowComparison {
   readonly equal: number;
   /** The number of rows in these partitions. */
   readonly rows: number;
-  /** Partitions that were written during the backup, or that could not be counted. */
+  /** The number of partitions that cannot be compared: they were written to during the backup, or were not counted. */
   readonly unknown: number;
   /** One clause for each partition that lacks rows. */
   readonly lost: readonly string[];

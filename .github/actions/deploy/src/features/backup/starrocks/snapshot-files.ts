@@ -6,14 +6,14 @@ import type { BackupManifest, FileList, FileLoss, StoredObject } from './manifes
 import type { RowCounts } from './row-counts.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts';
 
-/** A snapshot, and the backup whose folder holds its file list. */
+/** Identifies a StarRocks snapshot in the bucket, and the backup in whose folder the list of its files is stored. */
 interface SnapshotLocation {
   readonly bucket: BackupBucket;
   readonly backup: string;
   readonly snapshot: string;
 }
 
-/** About 4 MB of text. */
+/** How many objects one part of a snapshot's file list holds. That makes about 4 MB of text. */
 const OBJECTS_PER_PART = 20_000;
 
 /** Returns the name of a part of the file list, relative to the backup's folder. */
@@ -33,7 +33,7 @@ async function* objectsInBucket({ bucket, snapshot }: SnapshotLocation, begin = 
       if (name < last) throw new DeployError(UNORDERED);
       last = name;
     }
-    // Some services list folders too.
+    // Skip entries for folders, which some object storage services list along with the objects.
     yield page.filter(({ name }) => name !== '' && !name.endsWith('/'));
   }
 }
@@ -62,7 +62,8 @@ async function writeFileList(
     if (last === undefined) return;
     const packed = gzipSync(held.map(({ name, size, etag }) => `${name}\t${size}\t${etag}\n`).join(''), { level: 1 });
     await bucket.write(`${backup}/${partName(snapshot, parts.length)}`, packed);
-    // Copy the name: a substring would keep the whole response in memory.
+    // Copy the name through a Buffer. It is a substring of the bucket's response, and would otherwise keep that whole
+    // response in memory.
     parts.push({ last: Buffer.from(last).toString(), sha256: sha256Of(packed) });
     held = [];
   };
@@ -80,8 +81,9 @@ async function writeFileList(
 }
 
 /**
- * Yields the objects of a file list, part by part. For a missing or changed part, yields the part's name instead.
- * @param begin a prefix of their names
+ * Reads the file list that a backup recorded for a snapshot, and yields its entries part by part. If a part of the list
+ * is missing or has changed, yields the name of that part instead.
+ * @param begin only entries whose names start with this prefix are yielded
  */
 async function* objectsInFileList(
   { bucket, backup, snapshot }: SnapshotLocation,
@@ -107,8 +109,8 @@ const objectsIn = (text: string): StoredObject[] =>
     });
 
 /**
- * Lists the objects of a snapshot, and writes the list into its backup's folder. The list cannot reveal files that were
- * lost earlier, so it is also compared with the tablets that StarRocks copied and with their row counts.
+ * Writes a list of a snapshot's files into the backup's folder, so that later checks can detect lost files. To detect
+ * files that are already missing now, it also compares the list with the snapshot's tablets and row counts.
  */
 export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowCounts): Promise<FileList> {
   /** By tablet id: whether the tablet has a data file. */
@@ -181,8 +183,8 @@ class Comparison {
   }
 
   /**
-   * The missing and changed objects. If no ETag matches at all, the backup was copied into an encrypting bucket, and
-   * ETags are ignored.
+   * The missing and changed objects. If not a single ETag matches, the backup is assumed to have been copied into a
+   * bucket that encrypts objects, which changes all ETags. Changed ETags are then ignored.
    */
   get losses(): FileLoss[] {
     const all = new LossCounter();
@@ -198,8 +200,8 @@ export interface SnapshotCheck {
 }
 
 /**
- * Compares a snapshot with its file list. Reads no data, and holds only one part of the list and two pages of the
- * bucket's listing in memory.
+ * Compares a snapshot's files in the bucket with the list that its backup recorded. Downloads no table data, and holds
+ * only one part of that list and two pages of the bucket's listing in memory.
  * @param tables check only the files that a restore of these tables needs; null for all
  */
 export async function checkSnapshotFiles(

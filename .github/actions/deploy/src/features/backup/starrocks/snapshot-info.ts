@@ -10,17 +10,21 @@ interface InfoPartition {
   readonly subPartitions?: ByName<InfoPartition>;
 }
 
-/** StarRocks' `__info` file, which says what a snapshot holds (BackupJobInfo.toJson). It names no file. */
+/**
+ * The content of a snapshot's `__info` file, in which StarRocks lists the tables, partitions and tablets
+ * (BackupJobInfo.toJson). It does not list the data files.
+ */
 export interface SnapshotInfo {
   /** The id of the database. */
   readonly id: number;
-  /** Tables and views. */
+  /** The tables and views in the snapshot, by name. */
   readonly backup_objects: ByName<{ readonly id: number; readonly partitions: ByName<InfoPartition> }>;
 }
 
 /**
- * Returns the file that StarRocks writes last, and the time in its name, which RESTORE needs.
- * @returns null if the snapshot is not whole in the bucket
+ * Finds a snapshot's `__info` file, which StarRocks writes last. Returns its name, and the timestamp in that name,
+ * which RESTORE needs.
+ * @returns null if the snapshot is not completely uploaded
  */
 export async function findSnapshotInfoFile(
   bucket: BackupBucket,
@@ -35,7 +39,7 @@ export async function findSnapshotInfoFile(
   return null;
 }
 
-/** @returns null if the bucket has none that can be read */
+/** Reads a snapshot's `__info` file. @returns null if it is missing or cannot be parsed */
 export async function readSnapshotInfo(
   bucket: BackupBucket,
   snapshot: string,
@@ -51,7 +55,10 @@ export async function readSnapshotInfo(
   }
 }
 
-/** Returns the sub-partitions of a partition that has grown. Older releases list none for other partitions. */
+/**
+ * Returns the sub-partitions of a partition, or the partition itself if none are listed. Older StarRocks releases list
+ * sub-partitions only for a partition that has grown beyond one.
+ */
 function partsOf(partition: InfoPartition): InfoPartition[] {
   const parts = Object.values(partition.subPartitions ?? {});
   return parts.length === 0 ? [partition] : parts;

@@ -16,11 +16,12 @@ export interface Database {
 /** The timeout of backup and restore jobs. StarRocks' default of one day is too short for a large database. */
 export const JOB_LIMIT_SECONDS = 3 * 86_400;
 
-/** Snapshots that hold only chosen tables of a database end with this. */
+/** The suffix in the name of a snapshot that holds only selected tables instead of a whole database. */
 const PARTIAL_SUFFIX = '_part';
 
 /**
- * Names a snapshot after its database and the time. StarRocks never accepts a name twice, even if the first job failed.
+ * Returns a unique snapshot name from the database's name and the time. StarRocks never accepts a name twice, even if
+ * the first job with that name failed.
  */
 export const snapshotName = (database: string, now: Date, isPart: boolean): string =>
   `${database.replaceAll(/\W/g, '_').slice(0, 40)}_${now.toISOString().replaceAll(/[-:.]/g, '')}${isPart ? PARTIAL_SUFFIX : ''}`;
@@ -48,6 +49,7 @@ const DOING: Readonly<Record<string, string>> = {
 };
 
 /**
+ * Decides whether a backup or restore job is running, finished, cancelled or hanging.
  * @param job the job's row of SHOW BACKUP or SHOW RESTORE
  * @param isStill the row has been unchanged for so long that any sign of an error counts as a hang
  */
@@ -57,7 +59,8 @@ export function jobProgress(job: SqlRow, isStill: boolean): JobProgress {
   if (state === 'CANCELLED') return { kind: 'cancelled', why: statusMessage(status) };
   const [error = null] = taskErrors(job);
   if (isStill && error !== null) return { kind: 'hangs', why: error };
-  // In this state StarRocks hides every error, and tries again until the job's time is over.
+  // A job that stalls in UPLOAD_INFO counts as hanging even without an error: in that state StarRocks hides every
+  // error, and retries until the job times out.
   if (isStill && state === 'UPLOAD_INFO') {
     return {
       kind: 'hangs',
@@ -67,12 +70,12 @@ export function jobProgress(job: SqlRow, isStill: boolean): JobProgress {
   return { kind: 'running', doing: DOING[state] ?? 'finishing', error };
 }
 
-/** Returns the ids of the tasks that a job waits for. Its row has `11371=11312, 11372=11312`. */
+/** Returns the ids of a job's unfinished tasks, from a column that reads like `11371=11312, 11372=11312`. */
 export const unfinishedTasks = ({ UnfinishedTasks: tasks = '' }: SqlRow): string[] => tasks.match(/\d+(?==)/g) ?? [];
 
 /**
- * Returns the errors of the tasks that a job waits for. Its row has `[11371: text], [11372: text]`, and keeps the error
- * of a task that has succeeded since.
+ * Returns the errors of a job's unfinished tasks, from a column that reads like `[11371: text], [11372: text]`. Errors
+ * of other tasks are left out, because StarRocks still shows them after the task has succeeded.
  */
 export function taskErrors(job: SqlRow): string[] {
   const unfinished = new Set(unfinishedTasks(job));
@@ -83,7 +86,7 @@ export function taskErrors(job: SqlRow): string[] {
 /** Extracts the message from a status such as `[NOT_FOUND, msg: table orders does not exist]`. */
 const statusMessage = (status: string): string => /msg: (.+?)\.?\]$/s.exec(status)?.[1] ?? status;
 
-/** Returns the columns of a row that change while a job makes progress. */
+/** Joins those columns of SHOW BACKUP or SHOW RESTORE that change while a job makes progress, to detect a stall. */
 export const progressFingerprint = ({ State: state, UnfinishedTasks: tasks, Progress: progress }: SqlRow): string =>
   [state, tasks, progress].join('|');
 
@@ -160,7 +163,8 @@ export async function beginSnapshot(
   const hasTwins = new Set(all.map(name => name.toLowerCase())).size < all.length;
   const missing: MissingData[] = [];
   let tables = all;
-  // One table that StarRocks cannot back up makes it refuse the whole database.
+  // Retry without the offending tables until StarRocks accepts the statement: a single table that it cannot back up
+  // makes it refuse the whole database.
   for (let bad = without; ; ) {
     if (bad !== null) {
       const { tables: names, why } = bad;
@@ -175,12 +179,13 @@ export async function beginSnapshot(
       tables: await findRefusedTables(database.name, tables, answer.message, to.sql),
       why: starrocksMessageClause(answer.message),
     };
-    // If no table is to blame, a view or external table may be. They hold no data, so try once without them.
+    // If the error names no table, a view or an external table may be the cause. These hold no data, so try once more
+    // with only the data tables listed, and give up if that has failed too.
     if (bad.tables.length === 0 && !isWhole) throw notCopiedError(database, bad.why);
   }
 }
 
-/** @returns the snapshot's name, or why StarRocks refuses it */
+/** Sends the BACKUP statement. @returns the snapshot's name, or the error with which StarRocks refused it */
 async function submitBackup(
   database: Database,
   tables: readonly string[] | null,
@@ -192,7 +197,7 @@ async function submitBackup(
     return snapshot;
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
-    // The statement may have arrived twice, because the first answer got lost.
+    // Ignore the error if the job exists anyway: the first answer may have been lost, and the statement sent twice.
     if ((await lastBackupJob(sql, database))?.['SnapshotName'] === snapshot) return snapshot;
     if (error.fault === 'no-privilege') throw error;
     return error;

@@ -4,12 +4,12 @@ import type { BackupBucket } from './backup-bucket.ts';
 import { backupStartTime, type DatabaseChoice, isBackupName } from './manifest.ts';
 import { JOB_LIMIT_SECONDS, type StartedSnapshot } from './snapshot-job.ts';
 
-/** The record of a backup that has no manifest yet, from which the next run completes it. */
+/** A record in the bucket about a backup that is not complete yet. The next run uses it to resume that backup. */
 export interface UnfinishedBackup {
   readonly name: string;
   readonly cluster_id: string;
   readonly chosen?: DatabaseChoice;
-  /** By database. */
+  /** The snapshots that were started so far, by database name. */
   readonly snapshots: Readonly<Record<string, StartedSnapshot>>;
 }
 
@@ -58,7 +58,10 @@ export async function resumableFiles(
 export const deleteProgressRecord = (bucket: BackupBucket, { name }: Pick<UnfinishedBackup, 'name'>): Promise<void> =>
   bucket.remove(objectOf(name));
 
-/** Records the progress of this run's backup in the bucket. The last run to take over a backup completes it. */
+/**
+ * Records the progress of this run's backup in the bucket, so that another run can resume it. The record also names the
+ * run that owns the backup; only the run that took it over last may complete it.
+ */
 export class BackupProgressRecord {
   readonly #bucket: BackupBucket;
   #written: StoredRecord;
@@ -95,7 +98,7 @@ export class BackupProgressRecord {
   }
 
   /**
-   * Keeps two runs from overwriting each other's files.
+   * Checks that this run still owns the backup, so that two runs do not overwrite each other's files.
    * @throws DeployError E_LOCKED if another run has taken over
    */
   async checkOwner(): Promise<void> {

@@ -8,7 +8,7 @@ const ROOT_WITHOUT_PASSWORD: SqlFinding = {
   hint: 'Deploy again: it sets the password while root has none.',
 };
 
-/** Root gets the configured password while it has none. */
+/** Sets the password of StarRocks' root user to the configured one, if root has no password yet. */
 export const rootPasswordEntry: SqlManagedEntry<{ readonly kind: 'setRootPassword' }> = {
   kind: 'setRootPassword',
   title: "set root's password",
@@ -32,7 +32,9 @@ export const rootPasswordEntry: SqlManagedEntry<{ readonly kind: 'setRootPasswor
   proofKey: (_, { root_open }) => String(root_open),
 };
 
-/** The user of cluster.yaml is created with the rights that a deploy needs, while the run can log in as root. */
+/**
+ * Creates the StarRocks user that cluster.yaml names, with the rights that a deploy needs. The run does this as root.
+ */
 export const deployUserEntry: SqlManagedEntry<{ readonly kind: 'createUser' }> = {
   kind: 'createUser',
   title: 'create the StarRocks user for deploys',

@@ -4,37 +4,35 @@ import type { MachineOperation } from '../machine-operations.ts';
 import type { ClusterRows, World } from '../world.ts';
 
 /**
- * One thing that cluster.yaml declares and SQL applies. The planner, the model, the proof, the review and the check
- * after a run all read this entry. The StarRocks client reads its current value, and sends the statement `S`.
+ * Describes how to compare and fix one part of cluster.yaml that is applied with SQL, such as root's password.
+ * Planning, simulation, review and verification all use it. `S` is the statement that the StarRocks client sends.
  */
 export interface SqlManagedEntry<S extends { readonly kind: string }> {
   readonly kind: S['kind'];
-  /** Title of its steps, with SERVICE and HOST for their node. */
+  /** Title of the plan steps. The placeholders SERVICE and HOST are replaced with those of the step's node. */
   readonly title: string;
-  /** A phrase such as `creating the user`, which completes "in the middle of …". */
+  /** Names the statement in error messages, such as `creating the user` in "in the middle of creating the user". */
   readonly text: string;
-  /** Returns the entry's clause for the headline of a plan, from the reasons and the machines of its steps. */
+  /** Returns a clause for the plan's one-line summary, such as `labels 10.0.0.1`, from the steps' reasons and hosts. */
   headline?(steps: { readonly reasons: string; readonly hosts: string }): string;
   /** Compares what StarRocks has with what is declared. */
   differences(v: ClusterView): readonly SqlDifference<S>[];
   /** Returns the world after the statement. Called only while the cluster has a leader. */
   after(world: World, statement: S, desired: ClusterJson): World;
-  /** Returns the fields of the cluster's rows that this entry expects right after the founding. */
+  /** Returns the state that this part of the configuration has in a newly created cluster, for simulations. */
   founded?(desired: ClusterJson): Partial<ClusterRows>;
-  /**
-   * For the review of a pull request: returns the world that a deploy of `head` finds in a cluster that runs `base`.
-   */
+  /** For a pull request's review: simulates the state that a deploy of `head` finds in a cluster that runs `base`. */
   reviewed?(world: World, base: ClusterJson, head: ClusterJson): World;
   /**
-   * Returns a different text for each state that `differences` tells apart. The proof visits states with equal texts
-   * only once.
+   * Serializes the state that `differences` depends on. The plan's safety proof visits states with equal keys only
+   * once, so states with other differences must get other keys.
    */
   proofKey(world: World, rows: ClusterRows): string;
 }
 
 /** A difference between StarRocks and cluster.yaml, and the step that fixes it. */
 export interface SqlDifference<S> {
-  /** Title of the wave. One wave fixes all differences of an entry. */
+  /** Title of the group of parallel steps (the wave) that fixes all differences of this kind. */
   readonly wave: string;
   /** The node that differs, or the address of a machine that the step needs; null for the whole cluster. */
   readonly at: ClusterNode | string | null;
@@ -44,7 +42,7 @@ export interface SqlDifference<S> {
   /** Operations on machines before and after the statement. */
   readonly first?: readonly MachineOperation[];
   readonly last?: readonly MachineOperation[];
-  /** The finding that a run reports if the difference remains at its end; absent if the step says enough. */
+  /** Reported if the difference still exists at the end of the run; absent if the step's own report is enough. */
   readonly finding?: SqlFinding;
 }
 

@@ -11,7 +11,7 @@ interface SetLocation {
   readonly location: string;
 }
 
-/** BEs get their labels, and lose those that have left cluster.yaml. */
+/** Sets each BE's location label, and clears a label that was removed from cluster.yaml. */
 export const locationsEntry: SqlManagedEntry<SetLocation> = {
   kind: 'setLocation',
   title: 'label SERVICE on HOST',
@@ -38,6 +38,6 @@ export const locationsEntry: SqlManagedEntry<SetLocation> = {
       ];
     }),
   after: (world, { location, host, port }) => updateBackendRow(world, { host, port }, { location }),
-  // The proof's state key already includes the label of each BE.
+  // The plan's safety proof already tells states apart by each BE's label, so nothing is added here.
   proofKey: () => '',
 };

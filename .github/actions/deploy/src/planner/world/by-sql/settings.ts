@@ -21,12 +21,12 @@ export interface SetSettingsStatement {
   /** The node's address, and the port by which the cluster knows it. */
   readonly node: { readonly host: string; readonly port: number };
   readonly settings: Readonly<Record<string, string>>;
-  /** Digest of the container, and that of the service with these settings. */
+  /**
+   * `expects` is the digest of the running container's definition. `digest` is the one that includes these settings.
+   */
   readonly expects: string;
   readonly digest: string;
-  /**
-   * No other node has these values yet, so the operation succeeds only after this node has stayed healthy with them.
-   */
+  /** Set if this node is the first to get these values. The operation then succeeds only if the node stays healthy. */
   readonly trial?: true;
 }
 
@@ -45,11 +45,14 @@ export const liveSettingsEntry: SqlManagedEntry<SetSettingsStatement> = {
     return [{ ...first, wave: 'try settings on one node first', statement: { ...first.statement, trial: true } }];
   },
   after: afterSetSettings,
-  // The proof's state key already includes the digest and the changing settings of each container.
+  // The plan's safety proof already tells states apart by each container's digest and changing settings.
   proofKey: ({ setting_drift }) => JSON.stringify(setting_drift) ?? '',
 };
 
-/** Only removes the drift. New lines count once `settle` has recorded them; until then the conf file decides. */
+/**
+ * Simulates the statement: the node's running values of these settings no longer count as drifted. Changed conf lines
+ * count as applied only later, when the `settle` operation has recorded them on the machine.
+ */
 export function afterSetSettings(world: World, { node, service, settings: values }: SetSettingsStatement): World {
   return withoutDrift(world, nodeKey(node.host, service), Object.keys(values));
 }
@@ -114,7 +117,10 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlDifference<SetSetti
   };
 }
 
-/** Returns the conf lines that the container lacks; null if it lacks none, or differs in anything else. */
+/**
+ * Returns the settings that the node can change live to match cluster.yaml; null if there are none, or if its container
+ * differs in other ways too.
+ */
 function changeOf({ world }: ClusterView, node: ClusterNode): LiveChange | null {
   const { container, service } = node;
   const change = world.live_changes?.[node.key];
@@ -125,8 +131,8 @@ function changeOf({ world }: ClusterView, node: ClusterNode): LiveChange | null 
 const isChanging = ({ changing = [] }: Container): boolean => changing.length > 0;
 
 /**
- * Only root may change settings of BEs unless somebody has granted it (ColumnPrivilege.java), and a session reaches
- * only the nodes of its own warehouse.
+ * Whether the deploy's SQL user can change the settings of this BE. Only root may do so without an extra grant
+ * (ColumnPrivilege.java), and a session reaches only the nodes of its own warehouse.
  */
 const mayUpdate = ({ desired }: ClusterView, { raw }: NonNullable<ClusterNode['row']>): boolean =>
   desired.user === undefined && /^(default_warehouse)?$/.test(raw['WarehouseName'] ?? '');

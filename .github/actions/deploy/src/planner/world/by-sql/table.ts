@@ -7,7 +7,7 @@ import { liveSettingsEntry } from './settings.ts';
 import { globalVariablesEntry } from './variables.ts';
 import { storageVolumeEntry } from './volume.ts';
 
-/** Everything that cluster.yaml declares and SQL applies, by the action of its steps. */
+/** One reconciler for each part of cluster.yaml that is applied with SQL. The key is the action of its plan steps. */
 export const SQL_ENTRIES_BY_ACTION = {
   password: rootPasswordEntry,
   volume: storageVolumeEntry,
@@ -19,7 +19,7 @@ export const SQL_ENTRIES_BY_ACTION = {
 
 export type SqlAction = keyof typeof SQL_ENTRIES_BY_ACTION;
 
-/** The statements of all entries. */
+/** Any SQL statement that one of the reconcilers sends. */
 export type SqlEntryStatement = Parameters<(typeof SQL_ENTRIES_BY_ACTION)[SqlAction]['after']>[1];
 
 export const sqlEntries = Object.entries(SQL_ENTRIES_BY_ACTION) as readonly (readonly [

@@ -8,7 +8,7 @@ import type { SqlManagedEntry } from './entry.ts';
 
 export interface SetVariablesStatement {
   readonly kind: 'setVariables';
-  /** By name; null for StarRocks' default. */
+  /** The new value of each global variable, by name; null resets it to StarRocks' default. */
   readonly values: Readonly<Record<string, string | null>>;
 }
 
@@ -18,10 +18,10 @@ export const variablesToRead = (
   { old_variables }: Pick<World, 'old_variables'>,
 ): string[] => Object.keys({ ...variables, ...old_variables });
 
-/** StarRocks sorts the words of sql_mode, and writes them in capitals. */
+/** Normalizes a value of sql_mode for comparison, because StarRocks sorts its words and writes them in capitals. */
 const modes = (text: string): string => [...new Set(text.toUpperCase().match(/\w+/g))].sort().join();
 
-/** @param wanted null for the default */
+/** Whether a global variable has the wanted value. If `wanted` is null, it must have StarRocks' default. */
 export function variableHasValue(name: string, found: GlobalVariable | undefined, wanted: string | null): boolean {
   if (found === undefined) return false;
   if (wanted === null) return found.isDefault;
@@ -31,9 +31,9 @@ export function variableHasValue(name: string, found: GlobalVariable | undefined
 const SHOWN = 5;
 
 /**
- * Sets global variables to their declared values. A variable that was removed from cluster.yaml gets its default back,
- * if it still has a value from there. All others stay as they are: a release change keeps old defaults, so an unusual
- * value does not prove that a person has set it.
+ * Sets global variables to their declared values. Resets a variable that was removed from cluster.yaml, if it still has
+ * a value that the file once gave it. Leaves all others alone: an upgrade keeps the old release's defaults, so an
+ * unusual value does not prove that a person has set it.
  */
 export const globalVariablesEntry: SqlManagedEntry<SetVariablesStatement> = {
   kind: 'setVariables',

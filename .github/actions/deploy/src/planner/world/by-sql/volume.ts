@@ -8,14 +8,14 @@ import type { SqlManagedEntry } from './entry.ts';
  * another one. So a deploy tests a write before it founds the cluster, and before it changes the volume.
  */
 
-/** Operations that prove from the node's machine that the cluster can write to its storage; [] if BEs hold the data. */
+/** Returns the operations that test a write to object storage from the node's machine; [] without shared data. */
 export const storageWriteCheck = (
   { desired }: ClusterView,
   { host }: Pick<ClusterNode, 'host'>,
 ): readonly MachineOperation[] =>
   desired.shared_data === undefined ? [] : [{ kind: 'tryVolume', host: host.address }];
 
-/** The storage volume is created, or gets the configured properties and secrets, and becomes the default. */
+/** Creates the storage volume or updates its properties and secrets, and makes it the default volume. */
 export const storageVolumeEntry: SqlManagedEntry<{ readonly kind: 'setVolume' }> = {
   kind: 'setVolume',
   title: 'set the storage volume',
