@@ -1,11 +1,11 @@
 import type { ClusterJson } from './contract/cluster-json.ts';
 import { readPreviousClusterJson } from './contract/read-cluster-json.ts';
 import type { Diagnostic } from './diagnostics/diagnostic.ts';
-import { declaredDigestsOf } from './emit/declared-digests.ts';
+import { hashDeclaredConfigPerHost } from './emit/declared-digests.ts';
 import { emitCluster } from './emit/emit.ts';
 import type { EmittedFile } from './emit/host-folder.ts';
 import { digestsInClusterJson, parseDigestsFile } from './emit/kept-digests.ts';
-import type { NormalizedValue } from './forms/clean-form.ts';
+import type { ValueSpellingFix } from './forms/clean-form.ts';
 import { readCluster } from './read.ts';
 import type { OtherCluster } from './rules/other-clusters.ts';
 
@@ -15,7 +15,7 @@ export interface CompileResult {
   readonly clusterJson: ClusterJson | null;
   readonly diagnostics: readonly Diagnostic[];
   /** Each value or character of cluster.yaml that the compiler read in another, canonical spelling. */
-  readonly taken: readonly NormalizedValue[];
+  readonly taken: readonly ValueSpellingFix[];
 }
 
 /**
@@ -52,7 +52,7 @@ export function compile(input: {
   const before = {
     known: parseDigestsFile(input.digests ?? ''),
     digests: digestsInClusterJson(previous.json),
-    wishes: declaredDigestsOf(root),
+    wishes: hashDeclaredConfigPerHost(root),
   };
   return { ...emitCluster(cluster, before), diagnostics, taken };
 }

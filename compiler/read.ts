@@ -1,12 +1,12 @@
 import type { SshAccess } from './contract/cluster-json.ts';
 import {
+  type ClusterYamlFinding,
   type Diagnostic,
-  relocateFinding,
-  type SourceFinding,
+  mapFindingSpans,
   severityOf,
   toDiagnostics,
 } from './diagnostics/diagnostic.ts';
-import { addCharacterReplacements, type NormalizedValue, normalizeValues } from './forms/clean-form.ts';
+import { mergeValueAndCharacterFixes, normalizeYamlValueSpellings, type ValueSpellingFix } from './forms/clean-form.ts';
 import type { Be, Cluster, Host } from './model/cluster.ts';
 import { monitoringKinds } from './monitoring/tool-kinds.ts';
 import { type AllocatedPorts, allocatePorts, type PortRequest, readPreviousPorts } from './ports/allocate.ts';
@@ -14,22 +14,27 @@ import { backupSettingsOf } from './rules/backup.ts';
 import { checkRules } from './rules/check-rules.ts';
 import { userConfLines } from './rules/conf.ts';
 import { containerFiles } from './rules/container-files.ts';
-import { type ClusterDraft, type DraftBe, type DraftHost, readClusterDraft } from './rules/draft.ts';
-import { defaultStorageFolder, folderOfInstance } from './rules/folders.ts';
+import {
+  readUnvalidatedCluster,
+  type UnvalidatedBe,
+  type UnvalidatedCluster,
+  type UnvalidatedHost,
+} from './rules/draft.ts';
+import { defaultStorageFolder, folderForBeInstance } from './rules/folders.ts';
 import { registryLoginOf } from './rules/images.ts';
 import { type MemoryPlan, planMemory } from './rules/memory.ts';
 import { monitoringOnHost, monitoringPorts } from './rules/monitoring.ts';
 import { checkOtherClusters, type OtherCluster } from './rules/other-clusters.ts';
-import { checkFileOfOtherTool } from './rules/other-tools.ts';
+import { detectConfigOfAnotherTool } from './rules/other-tools.ts';
 import { deployUserOf, passwordVariable } from './rules/password.ts';
 import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/ports.ts';
 import { proxyOnHost, proxyPorts } from './rules/proxy.ts';
 import { renameLegacyKeys } from './rules/renamed-keys.ts';
-import { softenErrorsForCompiledSecrets } from './rules/secret-detection.ts';
+import { downgradeExistingSecretErrors } from './rules/secret-detection.ts';
 import { secretConfLines, secretEnvMapping } from './rules/secret-variables.ts';
 import { sharedDataBucket, sharedDataConfLines, sharedDataPorts } from './rules/shared-data.ts';
-import { parseLocatedSize } from './rules/size.ts';
-import { dropClusterAdviceIfLinesUnreadable } from './rules/topology.ts';
+import { parseSizeWithSourceSpan } from './rules/size.ts';
+import { suppressFollowOnSizingFindings } from './rules/topology.ts';
 import { CLUSTER_SCHEMA, HOST_SCHEMA, type HostValues } from './schema/cluster-yaml.ts';
 import { relocateMisplacedKeys } from './schema/misplaced-keys.ts';
 import { repairMisparsedMappings } from './schema/repair-entries.ts';
@@ -40,7 +45,7 @@ import type { YamlNode } from './source/node.ts';
 import { normalizeSource } from './source/normalize.ts';
 import { parseClusterYaml } from './source/parse.ts';
 
-export interface ClusterReading {
+export interface ClusterYamlReadResult {
   /** The validated cluster; null if any diagnostic is an error. */
   readonly cluster: Cluster | null;
   /** The parsed file with every value in its canonical spelling. Present only if `cluster` is not null. */
@@ -48,7 +53,7 @@ export interface ClusterReading {
   /** All errors, warnings and notices, in the order of the file. */
   readonly diagnostics: Diagnostic[];
   /** Each value or character of cluster.yaml that the compiler read in another, canonical spelling. */
-  readonly taken: readonly NormalizedValue[];
+  readonly taken: readonly ValueSpellingFix[];
 }
 
 /**
@@ -68,35 +73,35 @@ export function readCluster(input: {
   tried?: boolean;
   others?: readonly OtherCluster[];
   conf?: () => string;
-}): ClusterReading {
+}): ClusterYamlReadResult {
   const { text: written, findings: saved } = decodeClusterFile(input.text);
   const { text, characters, placed: inFile } = normalizeSource(written);
   const before = { json: input.previous, conf: input.conf ?? (() => '') };
-  const place = (findings: readonly SourceFinding[]): Diagnostic[] =>
-    toDiagnostics([...saved, ...findings.map(one => relocateFinding(one, inFile))], input.file, written);
+  const place = (findings: readonly ClusterYamlFinding[]): Diagnostic[] =>
+    toDiagnostics([...saved, ...findings.map(one => mapFindingSpans(one, inFile))], input.file, written);
   if (saved.some(({ code }) => severityOf(code) === 'error'))
     return { cluster: null, diagnostics: place([]), taken: [] };
   const { root, findings: unparsable } = parseClusterYaml(text);
   if (root === null)
-    return { cluster: null, diagnostics: place(unparsable), taken: addCharacterReplacements([], characters) };
-  const foreign = checkFileOfOtherTool(root, input.file);
+    return { cluster: null, diagnostics: place(unparsable), taken: mergeValueAndCharacterFixes([], characters) };
+  const foreign = detectConfigOfAnotherTool(root, input.file);
   if (foreign !== undefined) return { cluster: null, diagnostics: place([foreign]), taken: [] };
   const mended = repairMisparsedMappings(root);
   const renamed = renameLegacyKeys(mended.root);
   const placed = relocateMisplacedKeys(renamed.root);
-  const { root: clean, taken: values } = normalizeValues(placed.root);
-  const taken = addCharacterReplacements(
+  const { root: clean, taken: values } = normalizeYamlValueSpellings(placed.root);
+  const taken = mergeValueAndCharacterFixes(
     values.map(one => ({ ...one, at: inFile(one.at) })),
     characters,
   );
-  const draft = readClusterDraft(clean);
+  const draft = readUnvalidatedCluster(clean);
   const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input.tried));
   const found = [...checkRules(draft, validateAgainstSchema(clean)), ...ports.findings];
-  const findings = dropClusterAdviceIfLinesUnreadable([
+  const findings = suppressFollowOnSizingFindings([
     ...mended.findings,
     ...renamed.findings,
     ...placed.findings,
-    ...softenErrorsForCompiledSecrets(found, text, before),
+    ...downgradeExistingSecretErrors(found, text, before),
   ]);
   const diagnostics = place(findings);
   if (diagnostics.some(({ severity }) => severity === 'error')) return { cluster: null, diagnostics, taken };
@@ -108,7 +113,7 @@ export function readCluster(input: {
     : { cluster: null, diagnostics: place([...findings, ...shared]), taken };
 }
 
-function portRequest(draft: ClusterDraft): PortRequest {
+function portRequest(draft: UnvalidatedCluster): PortRequest {
   const { fe_ports, hosts } = draft;
   const sharedPorts = sharedDataPorts(draft);
   return {
@@ -125,7 +130,7 @@ function portRequest(draft: ClusterDraft): PortRequest {
   };
 }
 
-function clusterOf(draft: ClusterDraft, ports: AllocatedPorts): Cluster {
+function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
   const { cluster, starrocks, images, master_host, ...settings } = applyDefaults(CLUSTER_SCHEMA, draft);
   const { registry, login, ...named } = images;
   const version = starrocks.version ?? '';
@@ -158,7 +163,7 @@ function clusterOf(draft: ClusterDraft, ports: AllocatedPorts): Cluster {
   };
 }
 
-function hostOf(host: DraftHost, ports: AllocatedPorts['be'][number], draft: ClusterDraft): Host {
+function hostOf(host: UnvalidatedHost, ports: AllocatedPorts['be'][number], draft: UnvalidatedCluster): Host {
   const address = host.address?.value ?? '';
   const memory = planMemory(host);
   const settings = applyDefaults(HOST_SCHEMA, host);
@@ -191,7 +196,12 @@ function hostOf(host: DraftHost, ports: AllocatedPorts['be'][number], draft: Clu
   };
 }
 
-function beOf(host: DraftHost, be: DraftBe, ports: Be['ports'], share: MemoryPlan['be'][number] | undefined): Be {
+function beOf(
+  host: UnvalidatedHost,
+  be: UnvalidatedBe,
+  ports: Be['ports'],
+  share: MemoryPlan['be'][number] | undefined,
+): Be {
   const { index, conf, cpuset, memory_nodes, storage } = be;
   const { be_log, be_spill } = host.folders;
   return {
@@ -209,11 +219,11 @@ function beOf(host: DraftHost, be: DraftBe, ports: Be['ports'], share: MemoryPla
           ? null
           : (folder?.path.value ?? null),
       medium: folder?.medium?.value ?? null,
-      capacity: parseLocatedSize(folder?.capacity)?.value ?? null,
+      capacity: parseSizeWithSourceSpan(folder?.capacity)?.value ?? null,
     })),
     conf: { ...userConfLines(conf), ...secretConfLines(host.be_secrets) },
     conf_ports: portNumbers(confPortsOfBe(conf)),
-    folders: { log: folderOfInstance(be_log?.value, index), spill: folderOfInstance(be_spill?.value, index) },
+    folders: { log: folderForBeInstance(be_log?.value, index), spill: folderForBeInstance(be_spill?.value, index) },
     files: containerFiles(host.be_files, 'be'),
     secrets: secretEnvMapping(host.be_secrets),
   };

@@ -1,5 +1,5 @@
-import { hostPort, isNameAddress } from '../contract/address.ts';
-import { TOOL_DATA_FOLDERS, type ToolName } from '../contract/cluster-json.ts';
+import { hostPort, isHostNameRatherThanIp } from '../contract/address.ts';
+import { AUXILIARY_SERVICE_DATA_FOLDERS, type AuxiliaryServiceName } from '../contract/cluster-json.ts';
 import { type ComposeService, leastPrivilegeComposeSettings, loggingAndLabels } from '../emit/compose.ts';
 import { GENERATED_NOTICE, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import { sha256 } from '../emit/sha256.ts';
@@ -8,10 +8,10 @@ import followLoads from '../scripts/follow-loads.lua';
 import haproxy from '../scripts/haproxy.sh';
 import leaders from '../scripts/leaders.lua';
 
-const NAME = 'starrocks-haproxy';
+const HAPROXY_SERVICE = 'starrocks-haproxy';
 
 /** The folder in the container from which the HAProxy image reads its configuration. */
-const CONFIG = '/usr/local/etc/haproxy';
+const HAPROXY_CONFIG_FOLDER = '/usr/local/etc/haproxy';
 
 /**
  * Returns HAProxy's limit of open files, which never exceeds the host's `ulimits.nofile`: on some machines, Docker
@@ -20,21 +20,24 @@ const CONFIG = '/usr/local/etc/haproxy';
 const openFilesLimit = ({ nofile }: Host['ulimits']): number => Math.min(50_000, nofile);
 
 /** Returns the HAProxy service of the host; none if the host is not in `clients.hosts`. */
-export const haproxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, ComposeService])[] =>
+export const haproxyServices = ({ proxy, ulimits }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] =>
   proxy === null
     ? []
     : [
         [
-          NAME,
+          HAPROXY_SERVICE,
           {
             ...leastPrivilegeComposeSettings('haproxy'),
             restart: 'unless-stopped',
-            ...loggingAndLabels(NAME, 'HAPROXY'),
-            command: ['sh', `${CONFIG}/haproxy.sh`, TOOL_DATA_FOLDERS.haproxy],
+            ...loggingAndLabels(HAPROXY_SERVICE, 'HAPROXY'),
+            command: ['sh', `${HAPROXY_CONFIG_FOLDER}/haproxy.sh`, AUXILIARY_SERVICE_DATA_FOLDERS.haproxy],
             ulimits: { nofile: { soft: openFilesLimit(ulimits), hard: openFilesLimit(ulimits) } },
             // Let open connections finish their work, but not for long: pooled connections never close by themselves.
             stop_grace_period: '30s',
-            volumes: [`./conf/haproxy:${CONFIG}:ro`, `./data/haproxy:${TOOL_DATA_FOLDERS.haproxy}`],
+            volumes: [
+              `./conf/haproxy:${HAPROXY_CONFIG_FOLDER}:ro`,
+              `./data/haproxy:${AUXILIARY_SERVICE_DATA_FOLDERS.haproxy}`,
+            ],
           },
         ],
       ];
@@ -52,7 +55,7 @@ export function haproxyFiles(cluster: Cluster, { address: own, proxy }: Host): M
   return [
     mountedFile('conf/haproxy/follow-loads.lua', followLoads),
     mountedFile('conf/haproxy/haproxy.cfg', haproxyConfig(cluster, own, proxy)),
-    mountedFile('conf/haproxy/haproxy.sh', haproxy, NAME),
+    mountedFile('conf/haproxy/haproxy.sh', haproxy, HAPROXY_SERVICE),
     mountedFile('conf/haproxy/leaders.lua', leaders),
     mountedFile('conf/haproxy/others', others.map(other => `${other}\n`).join('')),
   ];
@@ -87,10 +90,10 @@ function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: ClientP
       .map(fe => `  server ${fe} ${hostPort(fe, to)}${more.replace('NAME', fe)}\n`)
       .join('');
   const names = hosts
-    .filter(host => isNameAddress(host.address) && (host.fe !== null || host.be.length > 0))
+    .filter(host => isHostNameRatherThanIp(host.address) && (host.fe !== null || host.be.length > 0))
     .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
   // With a host name, listen on all addresses: the machine may resolve its own name to a loopback address.
-  const listen = isNameAddress(own) ? '' : own;
+  const listen = isHostNameRatherThanIp(own) ? '' : own;
   // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a
   // capability).
   const binds = (at: number): string =>

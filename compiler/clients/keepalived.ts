@@ -1,34 +1,37 @@
-import { TOOL_DATA_FOLDERS, type ToolName } from '../contract/cluster-json.ts';
+import { AUXILIARY_SERVICE_DATA_FOLDERS, type AuxiliaryServiceName } from '../contract/cluster-json.ts';
 import { type ComposeService, leastPrivilegeComposeSettings, loggingAndLabels } from '../emit/compose.ts';
 import { type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Host } from '../model/cluster.ts';
 import keepalived from '../scripts/keepalived.sh';
 import { haproxyHealthUrl } from './haproxy.ts';
 
-const NAME = 'starrocks-keepalived';
-const CONFIG = '/etc/starrocks-keepalived';
+const KEEPALIVED_SERVICE = 'starrocks-keepalived';
+const KEEPALIVED_CONFIG_FOLDER = '/etc/starrocks-keepalived';
 
 /**
  * Returns the keepalived service, which moves the clients' virtual IP between machines. Returns none on a host without
  * HAProxy, or if there is no such IP.
  */
-export const keepalivedServices = ({ proxy }: Host): (readonly [ToolName, ComposeService])[] =>
+export const keepalivedServices = ({ proxy }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] =>
   proxy === null || proxy.address === null
     ? []
     : [
         [
-          NAME,
+          KEEPALIVED_SERVICE,
           {
             // keepalived needs NET_ADMIN to assign the virtual IP, and NET_RAW to send VRRP and ARP packets. The helper
             // also lets it use its mounted folders, which may belong to the SSH user.
             ...leastPrivilegeComposeSettings('keepalived', 'NET_ADMIN', 'NET_RAW'),
             restart: 'unless-stopped',
-            ...loggingAndLabels(NAME, 'KEEPALIVED'),
+            ...loggingAndLabels(KEEPALIVED_SERVICE, 'KEEPALIVED'),
             // keepalived has no official image, and the unofficial ones have different entrypoints.
-            entrypoint: ['sh', `${CONFIG}/keepalived.sh`],
-            command: [TOOL_DATA_FOLDERS.keepalived, proxy.address],
+            entrypoint: ['sh', `${KEEPALIVED_CONFIG_FOLDER}/keepalived.sh`],
+            command: [AUXILIARY_SERVICE_DATA_FOLDERS.keepalived, proxy.address],
             tmpfs: ['/run'],
-            volumes: [`./conf/keepalived:${CONFIG}:ro`, `./data/keepalived:${TOOL_DATA_FOLDERS.keepalived}`],
+            volumes: [
+              `./conf/keepalived:${KEEPALIVED_CONFIG_FOLDER}:ro`,
+              `./data/keepalived:${AUXILIARY_SERVICE_DATA_FOLDERS.keepalived}`,
+            ],
           },
         ],
       ];
@@ -46,7 +49,7 @@ export function keepalivedFiles({ address: own, proxy }: Host): MountedFile[] {
   };
   const lines = Object.entries(settings).map(([name, value]) => `${name} ${value}\n`);
   return [
-    mountedFile('conf/keepalived/keepalived.sh', keepalived, NAME),
+    mountedFile('conf/keepalived/keepalived.sh', keepalived, KEEPALIVED_SERVICE),
     mountedFile('conf/keepalived/settings', lines.join('')),
   ];
 }

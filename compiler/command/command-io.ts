@@ -4,19 +4,20 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 /** A mistake of the user: the command prints the message without a stack trace. */
-export class CompilerRefusal extends Error {}
+export class CompilerUserError extends Error {}
 
 export const printToStdout = (text: string): void => void process.stdout.write(`${text}\n`);
 
-export function readOrRefuse(file: string, hint: string): Buffer {
+export function readFileOrThrowWithHint(file: string, hint: string): Buffer {
   try {
     return readFileSync(file);
   } catch (error) {
-    throw new CompilerRefusal(`${file} cannot be read (${(error as NodeJS.ErrnoException).code}). ${hint}`);
+    throw new CompilerUserError(`${file} cannot be read (${(error as NodeJS.ErrnoException).code}). ${hint}`);
   }
 }
 
-export const readClusterFile = (file: string): Buffer => readOrRefuse(file, 'Name another file with --cluster FILE.');
+export const readClusterFile = (file: string): Buffer =>
+  readFileOrThrowWithHint(file, 'Name another file with --cluster FILE.');
 
 /** Runs a command and returns its exit code. Prints refusals and disk errors as one line instead of throwing them. */
 export function runCompilerCommand(command: () => number): number {
@@ -24,9 +25,9 @@ export function runCompilerCommand(command: () => number): number {
     return command();
   } catch (error) {
     const { code, path, message } = error as NodeJS.ErrnoException;
-    if (!(error instanceof CompilerRefusal) && code === undefined) throw error;
+    if (!(error instanceof CompilerUserError) && code === undefined) throw error;
     const text =
-      error instanceof CompilerRefusal ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
+      error instanceof CompilerUserError ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
     process.stderr.write(`error: ${text}\n`);
     return 1;
   }

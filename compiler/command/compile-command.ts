@@ -6,13 +6,13 @@ import type { Diagnostic } from '../diagnostics/diagnostic.ts';
 import { renderAsAnnotations, renderAsJson, renderForTerminal } from '../diagnostics/render.ts';
 import { plural } from '../diagnostics/wording.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
-import { summarizeNormalized } from '../forms/describe-changes.ts';
+import { summarizeSpellingFixes } from '../forms/describe-changes.ts';
 import { decodeText } from '../source/decode.ts';
 import { compareWithCompiled, type FileDifference, filesOfLastCompile } from '../stale/difference.ts';
 import { renderStaleFiles, renderWrittenFiles } from '../stale/render.ts';
-import { CompilerRefusal, printToStdout, readClusterFile, runCompilerCommand } from './command-io.ts';
+import { CompilerUserError, printToStdout, readClusterFile, runCompilerCommand } from './command-io.ts';
 import {
-  listPathsIn,
+  formatPathList,
   readCompiledConf,
   readCompiledFolder,
   readTextIfExists,
@@ -21,7 +21,7 @@ import {
   resolveOutFolder,
 } from './compiled-folder.ts';
 import { otherClusters } from './find-clusters.ts';
-import { isNeverCommitted, withMainBranchPorts } from './known-ports.ts';
+import { clusterJsonWithMainBranchPorts, hasNoGitHistory } from './known-ports.ts';
 
 interface CompileOptions {
   readonly cluster: string;
@@ -54,7 +54,7 @@ function runCompile(options: CompileOptions): number {
         [previousFile, previous ?? ''],
       ]),
     );
-  const forms = options.json === true ? null : summarizeNormalized(compiled.taken, decodeText(text));
+  const forms = options.json === true ? null : summarizeSpellingFixes(compiled.taken, decodeText(text));
   if (forms !== null) printToStdout(forms);
   if (compiled.files === null) return 1;
   const written = filesOfLastCompile(previous);
@@ -81,8 +81,8 @@ export function readCompileContext({
 > {
   const file = join(out, 'cluster.json');
   return {
-    previous: withMainBranchPorts(file, readTextIfExists(file)),
-    tried: isNeverCommitted(file),
+    previous: clusterJsonWithMainBranchPorts(file, readTextIfExists(file)),
+    tried: hasNoGitHistory(file),
     others: otherClusters(cluster),
     conf: () => readCompiledConf(out),
   };
@@ -98,8 +98,8 @@ function write(
     changes.filter(one => one.kind === kind).map(({ path }) => path);
   const inTheWay = of('in the way');
   if (inTheWay.length > 0) {
-    throw new CompilerRefusal(
-      `${listPathsIn(options.out, inTheWay)} ${inTheWay.length === 1 ? 'is' : 'are'} in the way: the compiler writes there, but did not write ${inTheWay.length === 1 ? 'this file' : 'these files'}. Move them away, or name another folder with --out FOLDER. (If only cluster.json was lost, \`git checkout HEAD -- ${options.out}\` restores it.)`,
+    throw new CompilerUserError(
+      `${formatPathList(options.out, inTheWay)} ${inTheWay.length === 1 ? 'is' : 'are'} in the way: the compiler writes there, but did not write ${inTheWay.length === 1 ? 'this file' : 'these files'}. Move them away, or name another folder with --out FOLDER. (If only cluster.json was lost, \`git checkout HEAD -- ${options.out}\` restores it.)`,
     );
   }
   const foreign = of('foreign');
@@ -109,7 +109,7 @@ function write(
   if (own.length > 0 && options.brief !== true) process.stdout.write(renderWrittenFiles(own, options.out));
   if (foreign.length > 0)
     process.stderr.write(
-      `warning: the compiler did not write ${listPathsIn(options.out, foreign)}. They stay for now: move them out of ${options.out}.\n`,
+      `warning: the compiler did not write ${formatPathList(options.out, foreign)}. They stay for now: move them out of ${options.out}.\n`,
     );
   const machines = `${plural(clusterJson?.hosts.length ?? 0, 'machine')} of ${clusterJson?.cluster}`;
   printToStdout(own.length > 0 ? `compiled for ${machines}` : `${options.out} is up to date: ${machines}`);

@@ -16,8 +16,8 @@ import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
 import { abbreviateList } from '../diagnostics/wording.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { isConfFile } from '../emit/service-folders.ts';
-import { type FoundFile, filesOfLastCompile } from '../stale/difference.ts';
-import { CompilerRefusal } from './command-io.ts';
+import { filesOfLastCompile, type GeneratedFileOnDisk } from '../stale/difference.ts';
+import { CompilerUserError } from './command-io.ts';
 
 /**
  * Returns the absolute path of the output folder (`--out`). It resolves symbolic links, because the compiler would
@@ -29,7 +29,7 @@ export function resolveOutFolder({ out, cluster }: { readonly out: string; reado
   for (const kept of [process.cwd(), dirname(resolve(cluster))]) {
     const inside = relative(folder, kept);
     if (inside === '' || !inside.startsWith('..'))
-      throw new CompilerRefusal(`${out} holds more than compiled files. Name a folder of its own with --out FOLDER.`);
+      throw new CompilerUserError(`${out} holds more than compiled files. Name a folder of its own with --out FOLDER.`);
   }
   return folder;
 }
@@ -45,7 +45,7 @@ export function readTextIfExists(file: string): string | null {
   }
 }
 
-export const listPathsIn = (out: string, paths: readonly string[]): string =>
+export const formatPathList = (out: string, paths: readonly string[]): string =>
   replaceControlCharacters(
     abbreviateList(
       paths.map(path => join(out, path)),
@@ -57,8 +57,11 @@ export const listPathsIn = (out: string, paths: readonly string[]): string =>
  * Lists all files below `folder` recursively, by relative path. It reads the content only of paths that are in
  * `compiled`; all others get `text: null`.
  */
-export function readCompiledFolder(folder: string, compiled: ReadonlyMap<string, EmittedFile>): Map<string, FoundFile> {
-  const found = new Map<string, FoundFile>();
+export function readCompiledFolder(
+  folder: string,
+  compiled: ReadonlyMap<string, EmittedFile>,
+): Map<string, GeneratedFileOnDisk> {
+  const found = new Map<string, GeneratedFileOnDisk>();
   const visit = (prefix: string): void => {
     for (const entry of readdirSync(join(folder, prefix), { withFileTypes: true })) {
       const path = `${prefix}${entry.name}`;
@@ -146,8 +149,8 @@ function discardOldTree(out: string, previous: string, rubbish: string): void {
     path => !written.has(path) && !existsSync(join(out, path)),
   );
   if (lost.length > 0)
-    throw new CompilerRefusal(
-      `A compile that was killed left ${listPathsIn(previous, lost)}, which the compiler did not write. Move such files away, remove ${previous}, and compile again.`,
+    throw new CompilerUserError(
+      `A compile that was killed left ${formatPathList(previous, lost)}, which the compiler did not write. Move such files away, remove ${previous}, and compile again.`,
     );
   renameSync(previous, rubbish);
 }

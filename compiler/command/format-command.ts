@@ -7,7 +7,7 @@ import { valueBeforeAndAfterFormatting } from '../forms/describe-changes.ts';
 import { type FormatPass, type FormatResult, formatClusterYaml } from '../forms/format.ts';
 import { lineNumberAt } from '../source/span.ts';
 import {
-  CompilerRefusal,
+  CompilerUserError,
   printToStdout,
   readClusterFile,
   runCompilerCommand,
@@ -47,13 +47,13 @@ function runFormat({ cluster, check }: FormatOptions): number {
 }
 
 /** Prints the errors, and returns the refusal that ends the command. */
-function refusal(file: string, formatted: Exclude<FormatResult, { outcome: 'proven' }>): CompilerRefusal {
+function refusal(file: string, formatted: Exclude<FormatResult, { outcome: 'proven' }>): CompilerUserError {
   if (formatted.outcome === 'would differ')
-    return new CompilerRefusal(
+    return new CompilerUserError(
       `${file} stays as it is: in its clean form, it would mean something else. It compiles as it is.`,
     );
   printDiagnostics(formatted.errors, new Map([[file, formatted.text]]));
-  return new CompilerRefusal(
+  return new CompilerUserError(
     formatted.outcome === 'fails'
       ? `${file} stays as it is, because it does not compile.`
       : `${file} stays as it is: the lines above show its clean form, which does not compile.`,

@@ -9,11 +9,17 @@ import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
 import { abbreviateList, plural } from '../diagnostics/wording.ts';
 import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { type HostEnvFiles, importEnvFiles, serviceOfEnvFile } from '../import/import-env-files.ts';
-import { importTopology, isTopology } from '../import/import-topology.ts';
+import { importTopology, isInventoryOrTopologyText } from '../import/import-topology.ts';
 import type { ImportFailure, ImportSuccess } from '../import/write.ts';
 import { RECOMMENDED_RELEASE } from '../releases/release-table.ts';
 import { decodeText } from '../source/decode.ts';
-import { CompilerRefusal, printToStdout, readOrRefuse, runCompilerCommand, writeFileAtomically } from './command-io.ts';
+import {
+  CompilerUserError,
+  printToStdout,
+  readFileOrThrowWithHint,
+  runCompilerCommand,
+  writeFileAtomically,
+} from './command-io.ts';
 
 /** Where the cluster file is written. */
 export interface ImportTarget {
@@ -29,10 +35,10 @@ export interface ImportOptions extends ImportTarget {
 
 function runImport(files: readonly string[], { version, ...target }: ImportOptions): number {
   if (files.length === 0)
-    throw new CompilerRefusal('Name the app.env of each host, or a running cluster with --from ADDRESS.');
+    throw new CompilerUserError('Name the app.env of each host, or a running cluster with --from ADDRESS.');
   const release = version === undefined ? null : normalizeValueOfKind('version', version);
   if (release === undefined)
-    throw new CompilerRefusal(
+    throw new CompilerUserError(
       `--version ${replaceControlCharacters(version ?? '')} is no release: write its three numbers, such as ${RECOMMENDED_RELEASE}.`,
     );
   const [first = ''] = files;
@@ -41,7 +47,7 @@ function runImport(files: readonly string[], { version, ...target }: ImportOptio
   const imported = importEnvFiles(hosts, release);
   const others = hosts.flatMap(({ app, services }) => unusedBeside(app.file, services));
   if (imported.text === null) throw refusalOf(imported, [...imported.problems, ...others]);
-  refuseExistingTarget(target);
+  refuseToOverwriteClusterFile(target);
   writeImportedFile({ ...imported, notes: [...imported.notes, ...others] }, target);
   return 0;
 }
@@ -52,9 +58,12 @@ function runImport(files: readonly string[], { version, ...target }: ImportOptio
  */
 const isTopologyFile = (file: string): boolean =>
   /\.(ya?ml|ini|json)$|(^|[/\\])(hosts|inventory)$/i.test(file) ||
-  (!/\.env\b/i.test(basename(file)) && existsSync(file) && statSync(file).isFile() && isTopology(textOf(file)));
+  (!/\.env\b/i.test(basename(file)) &&
+    existsSync(file) &&
+    statSync(file).isFile() &&
+    isInventoryOrTopologyText(textOf(file)));
 
-const textOf = (file: string): string => decodeText(readOrRefuse(file, 'Name a topology or an inventory.'));
+const textOf = (file: string): string => decodeText(readFileOrThrowWithHint(file, 'Name a topology or an inventory.'));
 
 function importYaml(file: string, release: string | null, target: ImportTarget): number {
   const found = importTopology(textOf(file), release, target.out);
@@ -63,7 +72,7 @@ function importYaml(file: string, release: string | null, target: ImportTarget):
       found,
       found.problems.map(problem => `${file}: ${problem}`),
     );
-  refuseExistingTarget(target);
+  refuseToOverwriteClusterFile(target);
   const missing = 'The file does not say everything: check version, data folders, and settings of FEs and BEs.';
   writeImportedFile({ ...found, notes: [...found.notes, missing] }, target);
   return 0;
@@ -72,14 +81,14 @@ function importYaml(file: string, release: string | null, target: ImportTarget):
 /**
  * Returns the error for a failed import. It includes the draft that does not compile, for a person to finish by hand.
  */
-function refusalOf({ draft }: ImportFailure, sentences: readonly string[]): CompilerRefusal {
+function refusalOf({ draft }: ImportFailure, sentences: readonly string[]): CompilerUserError {
   const ofDraft = [
     '',
     'Nothing was written. You can finish this draft by hand:',
     '',
     ...(draft ?? '').trimEnd().split('\n'),
   ];
-  return new CompilerRefusal(
+  return new CompilerUserError(
     [...sentences, ...(draft === undefined ? [] : ofDraft)].map(replaceControlCharacters).join('\n'),
   );
 }
@@ -88,9 +97,9 @@ function refusalOf({ draft }: ImportFailure, sentences: readonly string[]): Comp
  * Protects an existing cluster file from an import.
  * @throws CompilerRefusal if the file exists and may not be overwritten
  */
-export function refuseExistingTarget({ out, force }: ImportTarget): void {
+export function refuseToOverwriteClusterFile({ out, force }: ImportTarget): void {
   if (out !== '-' && force !== true && existsSync(out))
-    throw new CompilerRefusal(`${out} exists. Write over it with --force, or print with --out -.`);
+    throw new CompilerUserError(`${out} exists. Write over it with --force, or print with --out -.`);
 }
 
 /** Writes the cluster file. Standard error gets each machine with its nodes, and what a person must check. */
@@ -132,7 +141,7 @@ function findAppEnv(given: string): string {
 function readHostEnv(file: string): HostEnvFiles {
   const read = (path: string) => ({
     file: path,
-    text: decodeText(readOrRefuse(path, 'Name the app.env of each machine.')),
+    text: decodeText(readFileOrThrowWithHint(path, 'Name the app.env of each machine.')),
   });
   const app = read(file);
   // If a service has two files, use the first: the plain name sorts before the one with `.txt`.

@@ -15,7 +15,7 @@ interface Ports {
  * @param file path of that cluster.json
  * @param text its content; null if the file does not exist
  */
-export function withMainBranchPorts(file: string, text: string | null): string | null {
+export function clusterJsonWithMainBranchPorts(file: string, text: string | null): string | null {
   const last = readPreviousClusterJson(text).json as Ports | undefined;
   const main = last && (readPreviousClusterJson(committed(file)).json as Ports | undefined);
   if (last === undefined || main === undefined) return text;
@@ -33,7 +33,7 @@ export function withMainBranchPorts(file: string, text: string | null): string |
  * Whether the file is outside any git repository, or in one that has no commit yet. The compiler then treats the ports
  * in it as never deployed, and may change them. Returns false if git is missing or refuses to answer.
  */
-export function isNeverCommitted(file: string): boolean {
+export function hasNoGitHistory(file: string): boolean {
   const folder = dirname(resolve(file));
   const parents = folder.split(sep).map((_, at, all) => all.slice(0, at + 1).join(sep));
   if (!parents.some(parent => existsSync(join(`${parent}${sep}`, '.git')))) return true;

@@ -23,10 +23,10 @@ const ALLOWED_IN_NPM_CONFIG = new Set(['dry-run', 'hosts', 'service']);
  * Returns this process's arguments, plus the flags that `npm run` swallowed because no `--` came before them. Exits
  * with an error if the meaning of such a flag is unclear.
  */
-export function argumentsWithNpmFlags(program: Command): string[] {
+export function processArgsWithSwallowedNpmFlags(program: Command): string[] {
   const words = process.argv.slice(2);
   if (process.env['npm_lifecycle_event'] === undefined) return words;
-  return withNpmFlags(program, words, process.env, () => askNpm(namesOf(program)));
+  return restoreFlagsSwallowedByNpm(program, words, process.env, () => askNpm(namesOf(program)));
 }
 
 /**
@@ -34,7 +34,12 @@ export function argumentsWithNpmFlags(program: Command): string[] {
  * @param ask reads npm's own configuration; it is slow, so it is called only if `env` may hold a flag
  * @throws what `program.error` throws, after it has printed how to write the command
  */
-export function withNpmFlags(program: Command, words: readonly string[], env: Env, ask: () => Settings): string[] {
+export function restoreFlagsSwallowedByNpm(
+  program: Command,
+  words: readonly string[],
+  env: Env,
+  ask: () => Settings,
+): string[] {
   const command = program.commands.length === 0 ? program : program.commands.find(one => one.name() === words[0]);
   if (command === undefined) return [...words];
   const refuse = (message: string): never => program.showHelpAfterError(false).error(message);

@@ -9,7 +9,7 @@ const name = new RegExp(`^(?=.{1,253}$)(${label}\\.)*${label}$`);
 export const isHostName = (text: string): boolean => name.test(text);
 
 /** Whether a valid address is a host name rather than an IP address. */
-export const isNameAddress = (address: string): boolean => !/^[\d.]+$|:/.test(address);
+export const isHostNameRatherThanIp = (address: string): boolean => !/^[\d.]+$|:/.test(address);
 
 /** Whether a valid address is an IPv6 address. */
 export const isIpv6 = (address: string): boolean => address.includes(':');
@@ -47,13 +47,13 @@ export function splitPort(text: string): { readonly host: string; readonly port:
 }
 
 /** Makes up a host name from an IP address: `starrocks-10-0-0-1` for `10.0.0.1`. */
-export const syntheticHostName = (address: string): string => `starrocks-${address.replaceAll(/[.:]/g, '-')}`;
+export const hostNameDerivedFromIp = (address: string): string => `starrocks-${address.replaceAll(/[.:]/g, '-')}`;
 
 /**
  * Returns a machine's folder below generated/. The colons of an IPv6 address become `+`, because git on Windows cannot
  * check out a path with a colon. This is reversible, because no address or host name contains a `+`.
  */
-export const hostFolder = (address: string): string => `hosts/${address.replaceAll(':', '+')}`;
+export const generatedHostFolderPath = (address: string): string => `hosts/${address.replaceAll(':', '+')}`;
 
 /** Splits a path below generated/ into the machine and the path in its folder; undefined for a file of no machine. */
 export function splitHostFilePath(path: string): { readonly address: string; readonly path: string } | undefined {

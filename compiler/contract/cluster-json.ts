@@ -16,7 +16,12 @@ import type {
  * The name of a Compose service and of its container. `starrocks-be-1` and so on are additional BEs on one host, and
  * `starrocks-cn` is the host's compute node.
  */
-export type ServiceName = 'starrocks-fe' | 'starrocks-be' | `starrocks-be-${number}` | 'starrocks-cn' | ToolName;
+export type ServiceName =
+  | 'starrocks-fe'
+  | 'starrocks-be'
+  | `starrocks-be-${number}`
+  | 'starrocks-cn'
+  | AuxiliaryServiceName;
 
 /** The monitoring tools. */
 export type MonitoringKind = 'prometheus' | 'alertmanager' | 'grafana';
@@ -25,9 +30,9 @@ export type MonitoringKind = 'prometheus' | 'alertmanager' | 'grafana';
  * Optional programs that run next to StarRocks: the monitoring tools, HAProxy for clients, and keepalived, which moves
  * the clients' address between the HAProxy machines.
  */
-export type ToolKind = MonitoringKind | 'haproxy' | 'keepalived';
+export type AuxiliaryServiceKind = MonitoringKind | 'haproxy' | 'keepalived';
 
-export type ToolName = `starrocks-${ToolKind}`;
+export type AuxiliaryServiceName = `starrocks-${AuxiliaryServiceKind}`;
 
 /**
  * Identifies a BE among those of its host, counting from 0. `cn` identifies the host's compute node, which runs the
@@ -103,9 +108,9 @@ export interface BeService extends Service {
 }
 
 /** A monitoring or proxy service in the host's docker-compose.yml. Its container has the same labels as an FE or BE. */
-export interface ToolService {
-  readonly kind: ToolKind;
-  readonly name: ToolName;
+export interface AuxiliaryService {
+  readonly kind: AuxiliaryServiceKind;
+  readonly name: AuxiliaryServiceName;
   readonly image: string;
   /** A hash of the tool's configuration. A deploy restarts the container only if this hash changes. */
   readonly digest: string;
@@ -115,7 +120,7 @@ export interface ToolService {
   readonly port: number;
   /** HAProxy's second port, for HTTP clients; absent for the other tools. */
   readonly http_port?: number;
-  /** Absolute path of the tool's data folder on the machine. `TOOL_DATA_FOLDERS` has the path in the container. */
+  /** Absolute path of the tool's data folder on the machine. `AUXILIARY_SERVICE_DATA_FOLDERS` has the path in the container. */
   readonly data: string;
 }
 
@@ -140,7 +145,7 @@ export interface CompiledHost extends Pick<HostValues, 'maintenance' | 'deploy_d
   /** The host's BEs, sorted by index, followed by its compute node if it has one. */
   readonly be: readonly BeService[];
   /** The host's monitoring and proxy services; absent if it has none. */
-  readonly tools?: readonly ToolService[];
+  readonly tools?: readonly AuxiliaryService[];
 }
 
 /**
@@ -207,7 +212,7 @@ export const DEFAULT_BE_DOWN_TOLERANCE_SECONDS = 900;
  * The folder in the container where the official image of each tool keeps its data. HAProxy has only a socket there,
  * and keepalived its state.
  */
-export const TOOL_DATA_FOLDERS: Readonly<Record<ToolKind, string>> = {
+export const AUXILIARY_SERVICE_DATA_FOLDERS: Readonly<Record<AuxiliaryServiceKind, string>> = {
   prometheus: '/prometheus',
   alertmanager: '/alertmanager',
   grafana: '/var/lib/grafana',
@@ -219,7 +224,7 @@ export const TOOL_DATA_FOLDERS: Readonly<Record<ToolKind, string>> = {
  * The env file for other programs on the machine. It is the only file in a host's folder that neither Docker Compose
  * nor a container reads.
  */
-export const APP_ENV = 'app.env';
+export const APP_ENV_FILE_NAME = 'app.env';
 
 const HOURS_PER_UNIT: Readonly<Record<string, number>> = { h: 1, d: 24, w: 7 * 24 };
 

@@ -5,7 +5,7 @@ import contract from './cluster-json.schema.json' with { type: 'json' };
 import type { ClusterJson, CompiledHost } from './cluster-json.ts';
 import { jsonField, jsonList } from './unchecked-json.ts';
 
-export type ClusterJsonReading =
+export type ClusterJsonParseResult =
   | { readonly cluster: ClusterJson; readonly problems?: never }
   /** The file is invalid, and `problems` has at least one sentence that says why. */
   | { readonly cluster: null; readonly problems: readonly string[] };
@@ -17,7 +17,7 @@ let validateClusterJson: ValidateFunction<ClusterJson> | undefined;
  * @param text the whole file
  * @returns the contract, or the problems of the text
  */
-export function readClusterJson(text: string): ClusterJsonReading {
+export function readClusterJson(text: string): ClusterJsonParseResult {
   const parsed = parseJson(text);
   if (parsed === undefined) return { cluster: null, problems: ['It is not JSON.'] };
   const format = jsonField(parsed, 'format');
@@ -44,7 +44,7 @@ const describeSchemaError = ({ instancePath, message }: ErrorObject): string =>
   `\`${instancePath === '' ? '/' : instancePath}\` ${message ?? 'is wrong'}.`;
 
 /** Refuses two entries with the same address, because they would give one machine two plans. */
-function refuseDuplicateHosts({ hosts }: ClusterJson): ClusterJsonReading | null {
+function refuseDuplicateHosts({ hosts }: ClusterJson): ClusterJsonParseResult | null {
   const seen = new Set<string>();
   const twice = hosts.filter(({ address }) => seen.size === seen.add(address).size).map(({ address }) => address);
   return twice.length === 0 ? null : { cluster: null, problems: twice.map(address => `${address} is in it twice.`) };

@@ -20,10 +20,10 @@ export interface Diagnostic {
   /** A sentence that says what to do. */
   readonly hint: string;
   /** Further places that the message mentions. */
-  readonly related?: readonly RelatedPlace[];
+  readonly related?: readonly RelatedSourceLocation[];
 }
 
-export interface RelatedPlace {
+export interface RelatedSourceLocation {
   readonly line: number;
   readonly column: number;
   readonly message: string;
@@ -36,14 +36,14 @@ export interface MessageAndHint {
 }
 
 /** An error, warning or notice about cluster.yaml, located by character offsets instead of lines and columns. */
-export interface SourceFinding extends MessageAndHint {
+export interface ClusterYamlFinding extends MessageAndHint {
   readonly code: DiagnosticCode;
   readonly at: Span;
   readonly related?: readonly { readonly at: Span; readonly message: string }[];
 }
 
 /** Returns the finding with `moved` applied to its own span and to the related ones. */
-export const relocateFinding = (one: SourceFinding, moved: (at: Span) => Span): SourceFinding => ({
+export const mapFindingSpans = (one: ClusterYamlFinding, moved: (at: Span) => Span): ClusterYamlFinding => ({
   ...one,
   at: moved(one.at),
   ...(one.related === undefined ? {} : { related: one.related.map(place => ({ ...place, at: moved(place.at) })) }),
@@ -57,7 +57,7 @@ export const severityOf = (code: DiagnosticCode): DiagnosticSeverity => severiti
  * Turns findings into diagnostics with lines and columns, in the order of the file, and merges those that say the same.
  * @param text the text to which the findings' offsets refer
  */
-export function toDiagnostics(findings: readonly SourceFinding[], file: string, text: string): Diagnostic[] {
+export function toDiagnostics(findings: readonly ClusterYamlFinding[], file: string, text: string): Diagnostic[] {
   const starts = lineStarts(text);
   const place = (offset: number) => lineAndColumn(starts, offset);
   const placed = findings

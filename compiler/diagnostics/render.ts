@@ -1,5 +1,5 @@
 import { DIAGNOSTIC_TITLES } from './code.ts';
-import type { Diagnostic, DiagnosticSeverity, RelatedPlace } from './diagnostic.ts';
+import type { Diagnostic, DiagnosticSeverity, RelatedSourceLocation } from './diagnostic.ts';
 import { type MaskedLineReader, maskSecrets } from './mask-secrets.ts';
 import { replaceControlCharacters } from './sanitize.ts';
 import { plural } from './wording.ts';
@@ -50,7 +50,11 @@ interface Frame {
   readonly paint: Paint;
 }
 
-function excerpt(place: Diagnostic | RelatedPlace, lineAt: MaskedLineReader, { bar, gutter, paint }: Frame): string[] {
+function excerpt(
+  place: Diagnostic | RelatedSourceLocation,
+  lineAt: MaskedLineReader,
+  { bar, gutter, paint }: Frame,
+): string[] {
   const isMain = 'severity' in place;
   const line = lineAt(place.line);
   const from = place.column > MAX_EXCERPT_WIDTH / 2 ? place.column - 1 - MAX_EXCERPT_WIDTH / 4 : 0;

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
-import type { ServiceName, ToolKind } from '../contract/cluster-json.ts';
+import type { AuxiliaryServiceKind, ServiceName } from '../contract/cluster-json.ts';
 import type { Be, ContainerFile, Fe, Host } from '../model/cluster.ts';
-import { toolServiceName } from '../monitoring/tool-kinds.ts';
+import { auxiliaryServiceName } from '../monitoring/tool-kinds.ts';
 import { mebibyte, parseSize } from '../rules/size.ts';
 import { BE_STOP_SECONDS } from './conf.ts';
 import { GENERATED_NOTICE } from './mounted-file.ts';
@@ -101,8 +101,11 @@ function common(name: string, prefix: string): ComposeService {
  * Returns the common settings of a tool's container. It runs as root, because Docker creates its data folder for root,
  * but keeps only the capability to read and write files, and those in `capabilities`.
  */
-export const leastPrivilegeComposeSettings = (kind: ToolKind, ...capabilities: string[]): ComposeService => ({
-  ...common(toolServiceName(kind), kind.toUpperCase()),
+export const leastPrivilegeComposeSettings = (
+  kind: AuxiliaryServiceKind,
+  ...capabilities: string[]
+): ComposeService => ({
+  ...common(auxiliaryServiceName(kind), kind.toUpperCase()),
   user: 'root',
   cap_drop: ['ALL'],
   cap_add: ['DAC_OVERRIDE', ...capabilities],

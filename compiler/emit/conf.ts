@@ -5,7 +5,7 @@
 
 import { isAtLeast } from '../releases/compare.ts';
 import { javaVersionOf } from '../releases/java.ts';
-import { FIRST_RELEASE_WITH, RECOMMENDED_RELEASE } from '../releases/release-table.ts';
+import { FIRST_RELEASE_BY_FEATURE, RECOMMENDED_RELEASE } from '../releases/release-table.ts';
 import { GENERATED_NOTICE } from './mounted-file.ts';
 
 /** Seconds that a BE or compute node gets from SIGTERM until Docker kills it. */
@@ -22,7 +22,7 @@ const HEADER = `# ${GENERATED_NOTICE}
 `;
 
 /** The comment above the user's own lines in a conf file. */
-export const USER_LINES_HEADING = '# From cluster.yaml:';
+export const USER_CONF_SECTION_HEADING = '# From cluster.yaml:';
 
 /** The JVM option without which `CREATE FUNCTION` fails for Java UDFs on JDK 18 to 23. */
 export const SECURITY_MANAGER_OPTION = ' -Djava.security.manager=allow';
@@ -34,13 +34,14 @@ export const SECURITY_MANAGER_OPTION = ' -Djava.security.manager=allow';
 export const UTF_8_OPTION = ' -Dfile.encoding=UTF-8';
 
 /** Settings that let BEs restart without clients noticing. cluster.yaml may override them. */
-export const RESTART_TUNING = {
+export const GRACEFUL_RESTART_CONF_DEFAULTS = {
   tablet_sched_checker_interval_seconds: '3',
   graceful_exit_wait_for_frontend_heartbeat: 'true',
   loop_count_wait_fragments_finish: String(BE_STOP_ROUNDS),
 } as const;
 
-const tuned = (key: keyof typeof RESTART_TUNING): string => `${key} = ${RESTART_TUNING[key]}`;
+const tuned = (key: keyof typeof GRACEFUL_RESTART_CONF_DEFAULTS): string =>
+  `${key} = ${GRACEFUL_RESTART_CONF_DEFAULTS[key]}`;
 
 /**
  * Returns the default text of fe.conf.
@@ -120,7 +121,7 @@ storage_root_path = \${BE_STORAGE_ROOT_PATH}
 mem_limit = \${BE_MEM_LIMIT}
 # ${SPILL[spill]}
 spill_local_storage_dir = \${STARROCKS_HOME}/${spill}
-${isAtLeast(release, FIRST_RELEASE_WITH.beAwaitsHeartbeat) ? GRACEFUL_EXIT : ''}
+${isAtLeast(release, FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat) ? GRACEFUL_EXIT : ''}
 sys_log_level = INFO
 sys_log_roll_mode = SIZE-MB-512
 sys_log_roll_num = 10
@@ -152,7 +153,9 @@ function withOverrides(base: string, overrides: Readonly<Record<string, string>>
   const lines = Object.entries(overrides)
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([key, value]) => `${key} = ${value}\n`);
-  return lines.length === 0 ? `${HEADER}\n${own}` : `${HEADER}\n${own}\n${USER_LINES_HEADING}\n${lines.join('')}`;
+  return lines.length === 0
+    ? `${HEADER}\n${own}`
+    : `${HEADER}\n${own}\n${USER_CONF_SECTION_HEADING}\n${lines.join('')}`;
 }
 
 export const renderFeConf = (

@@ -5,7 +5,7 @@ import { sha256 } from './sha256.ts';
  * Maps each machine's address to a hash of what cluster.yaml declares for it. digests.txt stores a hash derived from
  * it, so that a node whose declaration is unchanged is not restarted after an update of this program.
  */
-export type DeclaredDigests = ReadonlyMap<string, string>;
+export type DeclaredConfigHashByHost = ReadonlyMap<string, string>;
 
 /** The keys of cluster.yaml, at the top level and in a host, that affect no StarRocks container. */
 const KEYS_WITHOUT_RESTART = {
@@ -28,7 +28,7 @@ const KEYS_WITHOUT_RESTART = {
  * Hashes the normalized cluster.yaml for each machine, without this release's defaults, so that every release of this
  * program gets the same hashes. Comments, blanks and the order of keys do not count.
  */
-export function declaredDigestsOf(root: YamlNode): DeclaredDigests {
+export function hashDeclaredConfigPerHost(root: YamlNode): DeclaredConfigHashByHost {
   const { hosts, ...cluster } = toPlainData(root) as { readonly hosts?: readonly unknown[] };
   const shared = canonicalJson(without(cluster, KEYS_WITHOUT_RESTART.cluster));
   return new Map(

@@ -1,6 +1,6 @@
-import { syntheticHostName } from '../contract/address.ts';
-import { COMPILER_CONF_PATHS } from '../rules/conf.ts';
-import { SECURITY_MANAGER_OPTION, USER_LINES_HEADING } from './conf.ts';
+import { hostNameDerivedFromIp } from '../contract/address.ts';
+import { COMPILER_MANAGED_CONF_PATHS } from '../rules/conf.ts';
+import { SECURITY_MANAGER_OPTION, USER_CONF_SECTION_HEADING } from './conf.ts';
 import { toV020FileLayout } from './digests-of-0.2.0.ts';
 import { sha256 } from './sha256.ts';
 
@@ -30,7 +30,7 @@ export const CONF_LINES_ONLY_IN_V010: readonly (readonly string[])[] = [
   ['plugin_dir'],
   ['profile_log_dir'],
   ['plugin_dir', 'profile_log_dir'],
-].map(names => names.map(name => `${name} = ${COMPILER_CONF_PATHS[name]}`));
+].map(names => names.map(name => `${name} = ${COMPILER_MANAGED_CONF_PATHS[name]}`));
 
 /**
  * Returns the hash that release 0.1.0 of this program would have computed for a mounted file.
@@ -40,7 +40,7 @@ export function fileDigestAsInV010(path: string, text: string, leftOut: readonly
   const script = SCRIPTS[path];
   if (script !== undefined) return script;
   const [ours = '', ...own] = toV020FileLayout(path, text.replace(SECURITY_MANAGER_OPTION, '')).split(
-    `\n${USER_LINES_HEADING}\n`,
+    `\n${USER_CONF_SECTION_HEADING}\n`,
   );
   const nio = own.some(lines => lines.includes(NIO)) ? '' : `${NIO}true\n`;
   const written = ours
@@ -48,9 +48,9 @@ export function fileDigestAsInV010(path: string, text: string, leftOut: readonly
     .replace(OPENED, () => JAVA)
     .replace(/^default_replication_num = .*\n/m, line => `${line}${nio}`);
   if (leftOut.length === 0 || !path.endsWith('.conf'))
-    return sha256([written, ...own].join(`\n${USER_LINES_HEADING}\n`));
+    return sha256([written, ...own].join(`\n${USER_CONF_SECTION_HEADING}\n`));
   const lines = [...own.flatMap(lines => lines.split('\n').filter(line => line !== '')), ...leftOut].sort();
-  return sha256(`${written}\n${USER_LINES_HEADING}\n${lines.join('\n')}\n`);
+  return sha256(`${written}\n${USER_CONF_SECTION_HEADING}\n${lines.join('\n')}\n`);
 }
 
 /**
@@ -61,4 +61,4 @@ export const composeServiceAsInV010 = (rendered: string, address: string): strin
   rendered
     .replace(/"[^"]*\/data\/fe\/plugins:[^"]*",/, '')
     .replace('"--noproxy","*",', '')
-    .replace(',"logging":', `,"extra_hosts":["${syntheticHostName(address)}:${address}"],"logging":`);
+    .replace(',"logging":', `,"extra_hosts":["${hostNameDerivedFromIp(address)}:${address}"],"logging":`);

@@ -1,4 +1,4 @@
-import { SECURITY_MANAGER_OPTION, USER_LINES_HEADING, UTF_8_OPTION } from './conf.ts';
+import { SECURITY_MANAGER_OPTION, USER_CONF_SECTION_HEADING, UTF_8_OPTION } from './conf.ts';
 import { sha256 } from './sha256.ts';
 
 /*
@@ -113,7 +113,8 @@ function layoutOf020(path: string, text: string): readonly string[] | null {
   ];
 }
 
-export const significantLines = (text: string): string[] => text.split('\n').filter(line => !/^\s*(#|$)/.test(line));
+export const linesWithoutCommentsOrBlanks = (text: string): string[] =>
+  text.split('\n').filter(line => !/^\s*(#|$)/.test(line));
 
 /**
  * Rearranges an env or conf file into the layout that release 0.2.0 of this program wrote, so that it hashes as it did
@@ -124,9 +125,9 @@ export function toV020FileLayout(path: string, text: string): string {
   if (form === null) return text;
   // Remove only the first match, which is the compiler's own option. A user's copy of it comes later.
   const old = path === 'conf/fe/fe.conf' ? text.replace(UTF_8_OPTION, '') : text;
-  const [ours = '', own = ''] = old.split(`\n${USER_LINES_HEADING}\n`);
+  const [ours = '', own = ''] = old.split(`\n${USER_CONF_SECTION_HEADING}\n`);
   const settings = new Map(
-    significantLines(ours)
+    linesWithoutCommentsOrBlanks(ours)
       .filter(line => !CONF_LINES_ADDED_AFTER_V020.has(line))
       .map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, line]),
   );
@@ -136,13 +137,13 @@ export function toV020FileLayout(path: string, text: string): string {
     return line === undefined ? [] : [line];
   };
   const known = form.flatMap(entry => (/^(#|$)/.test(entry) ? [entry] : entry.split(' ').flatMap(take)));
-  const added = own === '' ? [] : ['', '# From cluster.yaml:', ...significantLines(own).sort()];
+  const added = own === '' ? [] : ['', '# From cluster.yaml:', ...linesWithoutCommentsOrBlanks(own).sort()];
   return [...known, ...settings.values(), ...added, ''].join('\n');
 }
 
 /** Returns the hash of a mounted file, which becomes part of the digest of each service that mounts the file. */
 export function mountedFileDigest(path: string, text: string): string {
-  const code = significantLines(text).join('\n');
+  const code = linesWithoutCommentsOrBlanks(text).join('\n');
   const same = CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
   if (same !== undefined) return same;
   if (path.startsWith('run/')) return sha256(code);

@@ -1,13 +1,13 @@
-import { hostFolder } from '../contract/address.ts';
+import { generatedHostFolderPath } from '../contract/address.ts';
 import { type ClusterJson, type CompiledHost, DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { standaloneMonitoringFiles } from '../monitoring/standalone-files.ts';
-import { type EmittedFile, hostEmitter } from './host-folder.ts';
+import { createHostFolderRenderer, type EmittedFile } from './host-folder.ts';
 import {
   DIGESTS_FILE,
   type DigestHistory,
   EMPTY_DIGEST_HISTORY,
-  type KnownDigest,
+  type RecordedServiceDigest,
   renderDigestsFile,
 } from './kept-digests.ts';
 import { renderReadme } from './readme.ts';
@@ -24,12 +24,12 @@ export interface EmittedCluster {
  * @throws if a shell, Compose or StarRocks would read a value as syntax, which means that a rule is missing
  */
 export function emitCluster(cluster: Cluster, before: DigestHistory = EMPTY_DIGEST_HISTORY): EmittedCluster {
-  const emitHost = hostEmitter(cluster, before);
+  const emitHost = createHostFolderRenderer(cluster, before);
   const files = new Map<string, EmittedFile>();
-  const known = new Map<string, readonly KnownDigest[]>();
+  const known = new Map<string, readonly RecordedServiceDigest[]>();
   const hosts = cluster.hosts.map(host => {
     const emitted = emitHost(host);
-    const folder = hostFolder(host.address);
+    const folder = generatedHostFolderPath(host.address);
     for (const { path, text, mode } of emitted.files) files.set(`${folder}/${path}`, { text, mode });
     for (const [name, digests] of emitted.known) known.set(`${host.address} ${name}`, digests);
     return emitted.compiled;

@@ -1,11 +1,11 @@
 import type { ServiceName } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
-import { toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
+import { auxiliaryServiceName, auxiliaryServicesOnHost } from '../monitoring/tool-kinds.ts';
 import { type BePortName, bePortNames } from '../ports/names.ts';
 import {
   beEnvPrefix,
   beServiceName,
-  beStateCopyHostPath,
+  beStateBackupHostPath,
   storageContainerPath,
   storageHostPath,
 } from './service-folders.ts';
@@ -43,7 +43,7 @@ export const withoutEnvKeys = (text: string, keys: ReadonlySet<string>): string 
 const feIdentity = ['FE_INDEX', 'MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT'];
 const beIdentity = ['FE_HOST', 'FE_QUERY_PORT'];
 
-export const clusterJoinEnvKeys = (path: string): ReadonlySet<string> =>
+export const envKeysForJoiningCluster = (path: string): ReadonlySet<string> =>
   new Set(path === 'starrocks-fe.env' ? feIdentity : beIdentity);
 
 export const renderAppEnv = (cluster: Cluster, host: Host): string =>
@@ -133,12 +133,12 @@ export function composeEnv(cluster: Cluster, host: Host, digests: DigestsByServi
     env[`${prefix}_IMAGE`] = cluster.images.be;
     env[`${prefix}_CONTAINER_MEMORY`] = be.container_memory;
     for (const position of be.storage.keys()) env[`${prefix}_STORAGE_${position}`] = storageHostPath(be, position);
-    env[`${prefix}_STATE`] = beStateCopyHostPath(be);
+    env[`${prefix}_STATE`] = beStateBackupHostPath(be);
     env[`${prefix}_DIGEST`] = digests[beServiceName(be.index)] ?? '';
   }
-  for (const name of toolsOnHost(host)) {
+  for (const name of auxiliaryServicesOnHost(host)) {
     env[`${name.toUpperCase()}_IMAGE`] = cluster.images[name];
-    env[`${name.toUpperCase()}_DIGEST`] = digests[toolServiceName(name)] ?? '';
+    env[`${name.toUpperCase()}_DIGEST`] = digests[auxiliaryServiceName(name)] ?? '';
   }
   return env;
 }

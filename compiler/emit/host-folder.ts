@@ -1,19 +1,19 @@
 import { haproxyFiles } from '../clients/haproxy.ts';
 import { keepalivedFiles } from '../clients/keepalived.ts';
-import { isIpv6, isNameAddress } from '../contract/address.ts';
+import { isHostNameRatherThanIp, isIpv6 } from '../contract/address.ts';
 import {
-  APP_ENV,
+  APP_ENV_FILE_NAME,
+  type AuxiliaryService,
+  type AuxiliaryServiceKind,
   type BeService,
   type CompiledFile,
   type CompiledHost,
   type FeService,
   type ServiceName,
-  type ToolKind,
-  type ToolService,
 } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
 import { monitoringMounts } from '../monitoring/containers.ts';
-import { toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
+import { auxiliaryServiceName, auxiliaryServicesOnHost } from '../monitoring/tool-kinds.ts';
 import { parseSize } from '../rules/size.ts';
 import asUser from '../scripts/as-user.sh';
 import beEntrypoint from '../scripts/be-entrypoint.sh';
@@ -31,10 +31,10 @@ import {
   renderEnvFile,
   renderFeEnv,
 } from './env-files.ts';
-import { type DigestHistory, type KnownDigest, prepareKnownDigests } from './kept-digests.ts';
+import { createDigestHistoryLookup, type DigestHistory, type RecordedServiceDigest } from './kept-digests.ts';
 import { embeddedFileMounts, type MountedFile, mountedFile } from './mounted-file.ts';
 import { getOrCreate, RenderCache } from './render-cache.ts';
-import { withHostAddress } from './service-digest.ts';
+import { replaceHostIpInEnvFile } from './service-digest.ts';
 import { beFolderName, beMountedFolders, beServiceName, feMountedFolders } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 
@@ -50,11 +50,11 @@ export interface EmittedHost {
   /** The host's entry for cluster.json. */
   readonly compiled: CompiledHost;
   /** For each service, its current and earlier digests. They go into digests.txt for the next compile. */
-  readonly known: readonly (readonly [ServiceName, readonly KnownDigest[]])[];
+  readonly known: readonly (readonly [ServiceName, readonly RecordedServiceDigest[]])[];
 }
 
 /** Returns a function that renders the folder of a host. It prepares the texts once for all hosts that are alike. */
-export function hostEmitter(cluster: Cluster, before: DigestHistory): (host: Host) => EmittedHost {
+export function createHostFolderRenderer(cluster: Cluster, before: DigestHistory): (host: Host) => EmittedHost {
   const shared = new RenderCache();
   const emitters = new Map<string, (host: Host) => EmittedHost>();
   return host =>
@@ -66,8 +66,8 @@ function hostGroupKey({ master_host }: Cluster, host: Host): string {
   const { address } = host;
   // Give a host a group of its own if it runs monitoring or a proxy, whose files contain the address in many places. Do
   // the same for `master_host`, whose FE has another FE_INDEX.
-  if (toolsOnHost(host).length > 0 || address === master_host) return address;
-  return JSON.stringify({ ...host, address: [isNameAddress(address), isIpv6(address)], ssh: null });
+  if (auxiliaryServicesOnHost(host).length > 0 || address === master_host) return address;
+  return JSON.stringify({ ...host, address: [isHostNameRatherThanIp(address), isIpv6(address)], ssh: null });
 }
 
 /**
@@ -85,15 +85,15 @@ function emitterFor(
   const env = composeEnv(cluster, first, {});
   const digesters = services.map(({ name, definition }) => {
     const texts = { name, definition, env, deploy_dir: first.deploy_dir, files: ofFirst, shared };
-    return [name, prepareKnownDigests(cluster, first, texts, before)] as const;
+    return [name, createDigestHistoryLookup(cluster, first, texts, before)] as const;
   });
   return host => {
-    const mounted = ofFirst.map(file => withHostAddress(file, host.address));
+    const mounted = ofFirst.map(file => replaceHostIpInEnvFile(file, host.address));
     const known = digesters.map(([name, digestsAt]) => [name, digestsAt(host.address, mounted)] as const);
     const digests: DigestsByService = Object.fromEntries(known.map(([name, [present]]) => [name, present?.digest]));
     const unmounted = [
       mountedFile('.env', renderEnvFile(composeEnv(cluster, host, digests))),
-      mountedFile(APP_ENV, renderAppEnv(cluster, host)),
+      mountedFile(APP_ENV_FILE_NAME, renderAppEnv(cluster, host)),
       mountedFile('docker-compose.yml', text),
     ];
     const files = [...mounted, ...unmounted].sort((a, b) => (a.path < b.path ? -1 : 1));
@@ -114,7 +114,7 @@ function mountedFiles(cluster: Cluster, host: Host, shared: RenderCache): Mounte
   return [
     ...(host.fe === null ? [] : feFiles(cluster, host, host.fe)),
     ...host.be.flatMap(be => beFiles(cluster, host, be, shared)),
-    ...script('be-entrypoint.sh', adaptToHostNameOrIpv6(host.address, beEntrypoint), bes),
+    ...script('be-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, beEntrypoint), bes),
     ...script('be-health-check.sh', beHealthCheck, bes),
     ...embeddedFileMounts(host.fe?.files ?? [], 'starrocks-fe'),
     // All BEs of a machine have the same extra files, so take those of the first.
@@ -137,16 +137,16 @@ const feFiles = (cluster: Cluster, host: Host, fe: Fe): MountedFile[] => [
   mountedFile('starrocks-fe.env', renderFeEnv(cluster, host, fe), 'starrocks-fe'),
   mountedFile(
     'conf/fe/fe.conf',
-    adaptToHostNameOrIpv6(host.address, renderFeConf(fe.conf, host.fe_java_options, cluster.version)),
+    rewriteIpv4TemplateForAddress(host.address, renderFeConf(fe.conf, host.fe_java_options, cluster.version)),
     'starrocks-fe',
   ),
-  ...script('fe-entrypoint.sh', adaptToHostNameOrIpv6(host.address, feEntrypoint), ['starrocks-fe']),
+  ...script('fe-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, feEntrypoint), ['starrocks-fe']),
 ];
 
 function beFiles(cluster: Cluster, host: Host, be: Be, shared: RenderCache): MountedFile[] {
   const name = beServiceName(be.index);
   const settings = [be.conf, host.be_java_options, cluster.version, spillFolder(be)] as const;
-  const conf = adaptToHostNameOrIpv6(
+  const conf = rewriteIpv4TemplateForAddress(
     host.address,
     shared.once('be.conf', JSON.stringify(settings), () => renderBeConf(...settings)),
   );
@@ -187,7 +187,7 @@ function compiledHost(
     files: listed,
     fe: host.fe === null ? null : compiledFe(cluster, host, host.fe, digests),
     be: host.be.map(be => compiledBe(cluster, host, be, digests)),
-    ...(toolsOnHost(host).length > 0 && { tools: compiledTools(cluster, host, digests) }),
+    ...(auxiliaryServicesOnHost(host).length > 0 && { tools: compiledTools(cluster, host, digests) }),
   };
 }
 
@@ -234,20 +234,20 @@ const compiledBe = (cluster: Cluster, host: Host, be: Be, digests: DigestsByServ
   ...optionalServiceKeys(be, be.memory_nodes),
 });
 
-const compiledTools = ({ images }: Cluster, host: Host, digests: DigestsByService): ToolService[] =>
-  toolsOnHost(host).map(kind => ({
+const compiledTools = ({ images }: Cluster, host: Host, digests: DigestsByService): AuxiliaryService[] =>
+  auxiliaryServicesOnHost(host).map(kind => ({
     kind,
-    name: toolServiceName(kind),
+    name: auxiliaryServiceName(kind),
     image: images[kind],
-    digest: digests[toolServiceName(kind)] ?? '',
+    digest: digests[auxiliaryServiceName(kind)] ?? '',
     ...portsOf(host, kind),
     data: `${host.deploy_dir}/data/${kind}`,
   }));
 
 function portsOf(
   { monitoring, proxy }: Host,
-  kind: ToolKind,
-): Pick<ToolService, 'moving_address' | 'port' | 'http_port'> {
+  kind: AuxiliaryServiceKind,
+): Pick<AuxiliaryService, 'moving_address' | 'port' | 'http_port'> {
   if (kind === 'keepalived') return { moving_address: proxy?.address ?? '', port: proxy?.port ?? 0 };
   if (kind === 'haproxy') return { port: proxy?.port ?? 0, http_port: proxy?.http_port ?? 0 };
   return { port: monitoring?.ports[kind] ?? 0 };
@@ -275,7 +275,7 @@ const BY_IPV6: Replacements = [
  * Rewrites a start script or conf file for a machine whose address is a host name or IPv6. The templates are written
  * for IPv4, and an IPv4 machine must get them unchanged, byte for byte.
  */
-export function adaptToHostNameOrIpv6(address: string, text: string): string {
-  const changes = isNameAddress(address) ? BY_NAME : isIpv6(address) ? BY_IPV6 : [];
+export function rewriteIpv4TemplateForAddress(address: string, text: string): string {
+  const changes = isHostNameRatherThanIp(address) ? BY_NAME : isIpv6(address) ? BY_IPV6 : [];
   return changes.reduce((all, [from, to]) => all.replace(from, to), text);
 }

@@ -1,6 +1,6 @@
 import type { ClusterJson, ServiceName } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
-import { canonicalJson, type DeclaredDigests } from './declared-digests.ts';
+import { canonicalJson, type DeclaredConfigHashByHost } from './declared-digests.ts';
 import {
   effectiveConfigHasher,
   isDigestFromV010,
@@ -33,7 +33,7 @@ import { sha256 } from './sha256.ts';
  */
 
 /** A change in this program that reaches a node only when its container is recreated. */
-export interface ContainerChange {
+export interface ReleaseChangeNeedingNewContainer {
   readonly release: string;
   readonly kind: 'fe' | 'be';
   /** What the change gives a node, as a noun phrase for messages, such as `better JVM options`. */
@@ -47,7 +47,7 @@ export interface ContainerChange {
 }
 
 /** All changes of this program that take effect only in a recreated container, the newest first. */
-export const CONTAINER_CHANGES: readonly ContainerChange[] = [
+export const CONTAINER_CHANGES: readonly ReleaseChangeNeedingNewContainer[] = [
   { release: '0.4.0', kind: 'fe', brings: 'UTF-8 for names in backups' },
   { release: '0.4.0', kind: 'be', brings: 'log files on the machine' },
   { release: '0.4.0', kind: 'fe', brings: 'a quicker repair of replicas' },
@@ -58,15 +58,15 @@ export const CONTAINER_CHANGES: readonly ContainerChange[] = [
   { release: '0.2.0', kind: 'be', brings: 'a disk for spilled data' },
 ];
 
-export const nodeKindOfService = (name: ServiceName): ContainerChange['kind'] | null =>
+export const nodeKindOfService = (name: ServiceName): ReleaseChangeNeedingNewContainer['kind'] | null =>
   name === 'starrocks-fe' ? 'fe' : /^starrocks-(be|cn)/.test(name) ? 'be' : null;
 
 /** Returns the changes in this program that force a restart of the service even if cluster.yaml is unchanged. */
-const forcedRestarts = (name: ServiceName): readonly ContainerChange[] =>
+const forcedRestarts = (name: ServiceName): readonly ReleaseChangeNeedingNewContainer[] =>
   CONTAINER_CHANGES.filter(({ kind, restarts }) => restarts !== undefined && kind === nodeKindOfService(name));
 
 /** Returns the reasons why the newest release in `CONTAINER_CHANGES` restarts the service; [] if it does not. */
-export const reasonsToRestart = (name: ServiceName): readonly string[] =>
+export const forcedRestartReasons = (name: ServiceName): readonly string[] =>
   forcedRestarts(name).flatMap(({ release, restarts = '' }) =>
     release === CONTAINER_CHANGES[0]?.release ? [restarts] : [],
   );
@@ -85,7 +85,7 @@ ${RELEASE_LINE_PREFIX}${CONTAINER_CHANGES[0]?.release}
  * Returns the entries of `CONTAINER_CHANGES` that are newer than the release that wrote generated/.
  * @param files the contents of generated/, by path
  */
-export function containerChangesSince(files: ReadonlyMap<string, string>): readonly ContainerChange[] {
+export function containerChangesSince(files: ReadonlyMap<string, string>): readonly ReleaseChangeNeedingNewContainer[] {
   const known = files.get(DIGESTS_FILE)?.split(RELEASE_LINE_PREFIX)[1]?.split('\n')[0];
   // Without a release in digests.txt, tell 0.2.0 from 0.1.0 by monitoring/, which 0.1.0 did not write.
   const release = known ?? ([...files.keys()].some(path => path.startsWith('monitoring/')) ? '0.2.0' : '0.1.0');
@@ -97,7 +97,7 @@ export function containerChangesSince(files: ReadonlyMap<string, string>): reado
  * A line of digests.txt. `digest` is the container's label. A later compile keeps that digest if one of two hashes is
  * unchanged: `effect`, of the rendered configuration, or `wish`, of what cluster.yaml declares.
  */
-export interface KnownDigest {
+export interface RecordedServiceDigest {
   readonly digest: string;
   readonly effect: string;
   readonly wish: string;
@@ -106,14 +106,14 @@ export interface KnownDigest {
 }
 
 /** The lines of digests.txt for each service. The key is the address and the service name, separated by a blank. */
-export type KnownDigests = ReadonlyMap<string, readonly KnownDigest[]>;
+export type RecordedDigestsByService = ReadonlyMap<string, readonly RecordedServiceDigest[]>;
 
 /** The digests of the last compile, and the digests of what cluster.yaml declares now. */
 export interface DigestHistory {
-  readonly known: KnownDigests;
+  readonly known: RecordedDigestsByService;
   /** The digests in the previous cluster.json, by `ADDRESS SERVICE`. */
   readonly digests: ReadonlyMap<string, string>;
-  readonly wishes: DeclaredDigests;
+  readonly wishes: DeclaredConfigHashByHost;
 }
 
 export const EMPTY_DIGEST_HISTORY: DigestHistory = { known: new Map(), digests: new Map(), wishes: new Map() };
@@ -121,8 +121,8 @@ export const EMPTY_DIGEST_HISTORY: DigestHistory = { known: new Map(), digests: 
 const LINE = /^(\S+ \S+) ([0-9a-f]{64}) ([0-9a-f]{16}) ([0-9a-f]{16}|-)( earlier)?$/;
 
 /** Parses digests.txt. It skips lines of any other form, such as the markers of a merge conflict. */
-export function parseDigestsFile(text: string): KnownDigests {
-  const found = new Map<string, KnownDigest[]>();
+export function parseDigestsFile(text: string): RecordedDigestsByService {
+  const found = new Map<string, RecordedServiceDigest[]>();
   for (const line of text.split('\n')) {
     const [, service = '', digest = '', effect = '', wish = '', earlier] = LINE.exec(line) ?? [];
     if (service === '') continue;
@@ -133,7 +133,7 @@ export function parseDigestsFile(text: string): KnownDigests {
   return found;
 }
 
-export const renderDigestsFile = (all: KnownDigests): string =>
+export const renderDigestsFile = (all: RecordedDigestsByService): string =>
   `${HEADER}${[...all]
     .flatMap(([service, known]) =>
       known.map(({ digest, effect, wish, earlier }) =>
@@ -152,9 +152,9 @@ const MAX_REMEMBERED_DIGESTS = 3;
  * @param now the hashes that this release computes
  */
 export function updateDigestHistory(
-  known: readonly KnownDigest[],
-  now: Omit<KnownDigest, 'earlier'>,
-): readonly KnownDigest[] {
+  known: readonly RecordedServiceDigest[],
+  now: Omit<RecordedServiceDigest, 'earlier'>,
+): readonly RecordedServiceDigest[] {
   const same =
     known.find(({ effect }) => effect === now.effect) ?? known.find(({ wish }) => wish !== '-' && wish === now.wish);
   const digest = same?.digest ?? now.digest;
@@ -177,7 +177,7 @@ function withForcedRestarts(name: ServiceName, digest: string): string {
 function currentDigests(
   texts: ServiceDigestInputs,
   release: string,
-): (address: string) => Pick<KnownDigest, 'digest' | 'effect'> {
+): (address: string) => Pick<RecordedServiceDigest, 'digest' | 'effect'> {
   const [digestAt, effectAt] = [serviceDigestHasher(texts), effectiveConfigHasher(texts, release)];
   return address => ({
     digest: withForcedRestarts(texts.name, digestAt(address)),
@@ -190,7 +190,7 @@ export function isContainerDigestCurrent(
   digest: string,
   texts: ServiceDigestInputs,
   release: string,
-  known: readonly KnownDigest[],
+  known: readonly RecordedServiceDigest[],
 ): boolean {
   const now = currentDigests(texts, release)(serviceAddress(texts));
   return (
@@ -205,18 +205,21 @@ export function isContainerDigestCurrent(
  * if an edit of cluster.yaml is reverted.
  * @param files the files that the machine with this address mounts
  */
-export type KnownDigestsForAddress = (address: string, files: ServiceDigestInputs['files']) => readonly KnownDigest[];
+export type ServiceDigestHistoryLookup = (
+  address: string,
+  files: ServiceDigestInputs['files'],
+) => readonly RecordedServiceDigest[];
 
 /**
  * Returns a function that computes a service's current and earlier digests for an address. It serves all machines that
  * differ from `host` only in their address, so the shared work is done once.
  */
-export function prepareKnownDigests(
+export function createDigestHistoryLookup(
   cluster: Cluster,
   host: Host,
   texts: ServiceDigestInputs,
   before: DigestHistory,
-): KnownDigestsForAddress {
+): ServiceDigestHistoryLookup {
   const { name } = texts;
   const givenAt = currentDigests(texts, cluster.version);
   const wishAt = prepareWishDigest(cluster, host, texts, before.wishes);
@@ -237,7 +240,7 @@ function prepareWishDigest(
   cluster: Cluster,
   host: Host,
   { name, shared }: ServiceDigestInputs,
-  wishes: DeclaredDigests,
+  wishes: DeclaredConfigHashByHost,
 ): (address: string) => string {
   // Monitoring and proxy containers get no hash of their declaration. So any change of their rendered configuration
   // restarts them, even one that comes from an update of this program.

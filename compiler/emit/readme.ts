@@ -2,8 +2,8 @@ import { hostPort } from '../contract/address.ts';
 import type { MonitoringKind } from '../contract/cluster-json.ts';
 import { plural } from '../diagnostics/wording.ts';
 import type { Be, ClientProxy, Cluster, Fe, Host } from '../model/cluster.ts';
-import { sendsAlerts } from '../monitoring/containers.ts';
-import { isMonitoringTool, toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
+import { hasAlertmanagerConfig } from '../monitoring/containers.ts';
+import { auxiliaryServiceName, auxiliaryServicesOnHost, isMonitoringTool } from '../monitoring/tool-kinds.ts';
 import type { BePorts } from '../schema/cluster-yaml.ts';
 import { escapeMarkdownText, escapeMermaidLabel, markdownCodeSpan } from './escape.ts';
 import { mysqlCommand } from './mysql-command.ts';
@@ -54,7 +54,7 @@ Begin with \`monitoring/prometheus.yml\`.`;
   const { ports } = host.monitoring;
   const url = (kind: MonitoringKind): string => `<http://${hostPort(host.address, ports[kind])}>`;
   return `Grafana at ${url('grafana')} shows whether the cluster is well. Prometheus is at ${url('prometheus')}, and
-Alertmanager at ${url('alertmanager')}.${sendsAlerts(host.monitoring) ? '' : NO_RECEIVER}
+Alertmanager at ${url('alertmanager')}.${hasAlertmanagerConfig(host.monitoring) ? '' : NO_RECEIVER}
 
 \`monitoring/\` has the same targets, alerts and dashboards for a Prometheus and a Grafana of your own.`;
 }
@@ -97,9 +97,9 @@ function machines({ hosts, master_host }: Cluster): string {
           `${ports.brpc_port}`,
           `${ports.starlet_port}`,
         ]),
-        ...toolsOnHost(host).map(name => [
+        ...auxiliaryServicesOnHost(host).map(name => [
           ...place,
-          toolServiceName(name),
+          auxiliaryServiceName(name),
           isMonitoringTool(name) ? 'monitoring' : 'for clients',
           '',
           '',

@@ -3,8 +3,8 @@ import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
 import { isFeDefault } from '../releases/fe-default.ts';
 import { canonicalJson } from './declared-digests.ts';
 import { CONF_LINES_ONLY_IN_V010, composeServiceAsInV010, fileDigestAsInV010 } from './digests-of-0.1.0.ts';
-import { significantLines, toV020FileLayout } from './digests-of-0.2.0.ts';
-import { clusterJoinEnvKeys, type EnvValues, withoutEnvKeys } from './env-files.ts';
+import { linesWithoutCommentsOrBlanks, toV020FileLayout } from './digests-of-0.2.0.ts';
+import { type EnvValues, envKeysForJoiningCluster, withoutEnvKeys } from './env-files.ts';
 import type { MountedFile } from './mounted-file.ts';
 import { composeServiceJson, type RenderCache } from './render-cache.ts';
 import { isConfFile } from './service-folders.ts';
@@ -33,9 +33,9 @@ const CAPACITY = /,capacity:\d+/g;
 export const serviceDigest = (of: ServiceDigestInputs): string => serviceDigestHasher(of)(serviceAddress(of));
 
 /** Returns a service's digest for a machine's address. One function serves all machines that differ only in address. */
-export type DigestForAddress = (address: string) => string;
+export type AddressToDigestFunction = (address: string) => string;
 
-export const serviceDigestHasher = (of: ServiceDigestInputs): DigestForAddress =>
+export const serviceDigestHasher = (of: ServiceDigestInputs): AddressToDigestFunction =>
   hashPerAddress(of, 'service', any =>
     digestInput(any, renderDefinition(any), (path, text) => of.shared.fileDigest(path, text)),
   );
@@ -48,7 +48,7 @@ export const serviceAddress = ({ name, files }: ServiceDigestInputs): string =>
   OWN_ADDRESS.exec(files.find(file => file.services.includes(name) && ENV_FILE.test(file.path))?.text ?? '')?.[1] ?? '';
 
 /** Returns the file with HOST_IP set to this address, if it is an env file. */
-export const withHostAddress = (file: MountedFile, address: string): MountedFile =>
+export const replaceHostIpInEnvFile = (file: MountedFile, address: string): MountedFile =>
   ENV_FILE.test(file.path) ? { ...file, text: file.text.replace(OWN_ADDRESS, () => `HOST_IP=${address}`) } : file;
 
 /**
@@ -67,7 +67,7 @@ function hashPerAddress(
   of: ServiceDigestInputs,
   what: string,
   make: (of: ServiceDigestInputs) => string,
-): DigestForAddress {
+): AddressToDigestFunction {
   const { name, definition, shared } = of;
   const own = of.files.filter(file => file.services.includes(name));
   const env = own.find(({ path }) => ENV_FILE.test(path));
@@ -101,7 +101,7 @@ function digestInput(
     .filter(file => file.services.includes(name))
     .map(({ path, text }) =>
       ENV_FILE.test(path)
-        ? [path, toV020FileLayout(path, withoutEnvKeys(text, clusterJoinEnvKeys(path)))]
+        ? [path, toV020FileLayout(path, withoutEnvKeys(text, envKeysForJoiningCluster(path)))]
         : [path, fileDigest(path, text)],
     )
     .sort(([a = ''], [b = '']) => (a < b ? -1 : 1));
@@ -124,7 +124,7 @@ const renderDefinition = ({ definition, env, deploy_dir }: ServiceDigestInputs):
  * order of settings, and settings that have no effect.
  * @param release the StarRocks release, which determines the defaults
  */
-export const effectiveConfigHasher = (of: ServiceDigestInputs, release: string): DigestForAddress =>
+export const effectiveConfigHasher = (of: ServiceDigestInputs, release: string): AddressToDigestFunction =>
   hashPerAddress(of, `effect on ${release}`, any => effectText(any, release));
 
 function effectText(of: ServiceDigestInputs, release: string): string {
@@ -132,7 +132,12 @@ function effectText(of: ServiceDigestInputs, release: string): string {
     .filter(file => file.services.includes(of.name))
     .map(({ path, text }) => {
       if (ENV_FILE.test(path))
-        return [path, significantLines(withoutEnvKeys(text, clusterJoinEnvKeys(path)).replace(CAPACITY, '')).sort()];
+        return [
+          path,
+          linesWithoutCommentsOrBlanks(
+            withoutEnvKeys(text, envKeysForJoiningCluster(path)).replace(CAPACITY, ''),
+          ).sort(),
+        ];
       return [path, isConfFile(path) ? effectiveLines(path, text, release) : of.shared.fileDigest(path, text)];
     });
   const definition = JSON.parse(renderDefinition(of)) as Definition;
@@ -143,7 +148,7 @@ function effectText(of: ServiceDigestInputs, release: string): string {
 }
 
 const effectiveLines = (path: string, text: string, release: string): string[] =>
-  significantLines(text)
+  linesWithoutCommentsOrBlanks(text)
     .filter(line => {
       const [, name = '', value = ''] = /^(\w+) = (.*)$/.exec(line) ?? [];
       return path !== 'conf/fe/fe.conf' || isFeDefault(name, value, release) !== true;

@@ -35,19 +35,17 @@ export const storageHostPath = (be: Be, position: number): string =>
  * Returns the folder for a second copy of the node's state/ folder, which records the cluster that the node belongs to.
  * The copy is beside the data folder, so that it survives the loss of the system disk.
  */
-export const stateCopyFolderBesideData = (data: string): string => `${data}.state`;
+export const nodeStateBackupFolder = (data: string): string => `${data}.state`;
 
-export const beStateCopyHostPath = (be: Be): string =>
-  be.storage[0]?.path == null
-    ? `./data/${beFolderName(be.index)}/state`
-    : stateCopyFolderBesideData(be.storage[0].path);
+export const beStateBackupHostPath = (be: Be): string =>
+  be.storage[0]?.path == null ? `./data/${beFolderName(be.index)}/state` : nodeStateBackupFolder(be.storage[0].path);
 
 /** Returns the paths on the machine from which an FE's metadata, state copy and log folders are mounted. */
 export const feMountSources = ({
   folders: { fe_meta, fe_log },
 }: Host): Readonly<Record<'meta' | 'state' | 'log', string>> => ({
   meta: fe_meta ?? './data/fe/meta',
-  state: fe_meta === null ? './data/fe/state' : stateCopyFolderBesideData(fe_meta),
+  state: fe_meta === null ? './data/fe/state' : nodeStateBackupFolder(fe_meta),
   log: fe_log ?? './log/fe',
 });
 
@@ -84,7 +82,7 @@ export function beMountedFolders(host: Host, be: Be): MountedFolder[] {
     { use: 'state', host: onMachine(host, './state'), container: `${STARROCKS_ROOT}/run/state` },
     {
       use: 'state-copy',
-      host: onMachine(host, beStateCopyHostPath(be)),
+      host: onMachine(host, beStateBackupHostPath(be)),
       container: `${STARROCKS_ROOT}/run/state-copy`,
     },
   ];

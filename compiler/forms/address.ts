@@ -1,4 +1,4 @@
-import { isIpv4, isIpv6, isNameAddress, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
+import { isHostNameRatherThanIp, isIpv4, isIpv6, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
 import { isMachineAddress, stripLeadingZeros } from '../rules/addresses.ts';
 import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
 
@@ -34,13 +34,13 @@ export function parseMachineAddress(
   }
   const { host, port } = splitPort(server);
   if (port !== undefined && !ports.has(Number(port))) return undefined;
-  return normalizeIp(host) ?? (isNameAddress(host) && isMachineAddress(host) ? host : undefined);
+  return normalizeIp(host) ?? (isHostNameRatherThanIp(host) && isMachineAddress(host) ? host : undefined);
 }
 
 /** Like `parseMachineAddress`, but returns undefined for a host name. */
 export function parseIpAddress(text: string): string | undefined {
   const machine = parseMachineAddress(text);
-  return machine === undefined || isNameAddress(machine) ? undefined : machine;
+  return machine === undefined || isHostNameRatherThanIp(machine) ? undefined : machine;
 }
 
 function normalizeIp(host: string): string | undefined {

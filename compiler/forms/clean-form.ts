@@ -22,10 +22,10 @@ import {
   parseScalar,
   toInlineYaml,
 } from './clean-value.ts';
-import { normalizeValueOfKind, trimDelimiters } from './value-kinds.ts';
+import { normalizeValueOfKind, trimQuotesAndSeparators } from './value-kinds.ts';
 
 /** A value of cluster.yaml that was not in its canonical spelling (its "clean form"): its place, and that spelling. */
-export interface NormalizedValue {
+export interface ValueSpellingFix {
   readonly at: Span;
   /** The canonical spelling as YAML, ready to be written into the file. */
   readonly clean: string;
@@ -36,7 +36,7 @@ export interface NormalizedValue {
  * @param root the file after `relocateMisplacedKeys`
  * @returns the new tree, which shares its unchanged nodes with `root`, and the replacements in the order of the file
  */
-export function normalizeValues(root: YamlNode): { root: YamlNode; taken: NormalizedValue[] } {
+export function normalizeYamlValueSpellings(root: YamlNode): { root: YamlNode; taken: ValueSpellingFix[] } {
   const taking = new ValueNormalizer();
   const clean = taking.visit(root, schema);
   return { root: clean, taken: taking.taken() };
@@ -47,10 +47,10 @@ export function normalizeValues(root: YamlNode): { root: YamlNode; taken: Normal
  * quotes. A character inside a respelled value is dropped, because that value's correction covers it. Both lists must
  * be sorted by position.
  */
-export function addCharacterReplacements(
-  values: readonly NormalizedValue[],
+export function mergeValueAndCharacterFixes(
+  values: readonly ValueSpellingFix[],
   characters: readonly TextEdit[],
-): NormalizedValue[] {
+): ValueSpellingFix[] {
   if (characters.length === 0) return [...values];
   let next = 0;
   const outside = characters.filter(({ from, to }) => {
@@ -72,7 +72,7 @@ class ValueNormalizer {
   /**
    * The respelled values, keyed by offset, so that a value that several hosts share through an alias is listed once.
    */
-  private readonly forms = new Map<number, NormalizedValue>();
+  private readonly forms = new Map<number, ValueSpellingFix>();
   /** For each value, by offset: whether all keys that share it through a YAML alias normalized it the same way. */
   private readonly readAs = new Map<number, { readonly first: YamlNode; isAgreed: boolean }>();
   private readonly seen = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
@@ -81,7 +81,7 @@ class ValueNormalizer {
    * Returns the respelled values in file order. It omits an anchored value that its aliases read differently: `30s` is
    * 30 under a key in seconds, and 30000 under a key in milliseconds.
    */
-  taken(): NormalizedValue[] {
+  taken(): ValueSpellingFix[] {
     const agreed = [...this.forms.values()].filter(({ at }) => this.readAs.get(at.start)?.isAgreed);
     return agreed.toSorted((a, b) => a.at.start - b.at.start);
   }
@@ -140,7 +140,7 @@ class ValueNormalizer {
     const ports = (['port', 'http_port'] as const).map(
       name => integerValue(childNode(clients, name))?.value ?? topLevelSchemas.clients.properties[name].default,
     );
-    const address = parseMachineAddress(trimDelimiters(written), new Set(ports));
+    const address = parseMachineAddress(trimQuotesAndSeparators(written), new Set(ports));
     return address === undefined ? node : this.take(node, address);
   }
 
@@ -184,7 +184,7 @@ class ValueNormalizer {
 
 function cleanLine(name: string, text: string, kind: string): PlainYamlValue | undefined {
   if (kind === 'variables') return normalizeValueOfKind('variable', text);
-  if (kind === 'addresses') return parseIpAddress(trimDelimiters(text));
+  if (kind === 'addresses') return parseIpAddress(trimQuotesAndSeparators(text));
   const { clean } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : {};
   return clean === undefined ? undefined : parseScalar(clean);
 }

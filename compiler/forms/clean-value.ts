@@ -3,7 +3,7 @@ import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from '../schema/keys.ts';
 import type { ScalarNode } from '../source/node.ts';
 import { FILE_START } from '../source/span.ts';
-import { normalizeValueOfKind, trimDelimiters } from './value-kinds.ts';
+import { normalizeValueOfKind, trimQuotesAndSeparators } from './value-kinds.ts';
 
 /** A value of cluster.yaml as plain data. */
 export type PlainYamlValue =
@@ -34,8 +34,8 @@ function patternFor(pattern: string): RegExp {
 }
 
 /** Words that mean "none", as alternatives of a pattern. The last alternative matches the empty text. */
-export const NONE_WORDS = 'none|null|nil|no|off|false|-|n/a|';
-const nothing = new RegExp(`^(${NONE_WORDS})$`, 'i');
+export const NONE_SYNONYMS_PATTERN = 'none|null|nil|no|off|false|-|n/a|';
+const nothing = new RegExp(`^(${NONE_SYNONYMS_PATTERN})$`, 'i');
 
 /** Whether the text means "none". In place of a mapping, such a word must not be taken for a server or a folder. */
 export const isNoneWord = (text: string): boolean => nothing.test(text.trim().replace(/[,;]$/, ''));
@@ -72,7 +72,7 @@ export function parseAsSchemaValue(text: string, reference: SchemaNode): PlainYa
  * Returns the kind of value (`x-kind`) whose grammar parses a numeric key. Without an `x-kind` in the schema, it is
  * `limit` if -1 is allowed, and `whole` otherwise.
  */
-export const valueKindOfNumericKey = ({ 'x-kind': kind, minimum }: SchemaNode): string =>
+export const grammarNameForNumericKey = ({ 'x-kind': kind, minimum }: SchemaNode): string =>
   kind ?? (minimum === -1 ? 'limit' : 'whole');
 
 /**
@@ -95,7 +95,7 @@ function singleValue(value: string | number | boolean, text: string, schema: Sch
   }
   if (types.includes('integer') || types.includes('number')) {
     const isNumber = (clean: string): boolean => matchesSchemaAsWritten(Number(clean), schema);
-    const read = normalizeValueOfKind(valueKindOfNumericKey(schema), text, isNumber);
+    const read = normalizeValueOfKind(grammarNameForNumericKey(schema), text, isNumber);
     return read === undefined ? undefined : Number(read);
   }
   if (schema.enum !== undefined) return wordIn(text, schema);
@@ -104,21 +104,21 @@ function singleValue(value: string | number | boolean, text: string, schema: Sch
   if (typeof value === 'boolean' || (typeof value === 'number' && !numeric.has(kind))) return undefined;
   const read = normalizeValueOfKind(kind, text, accepts);
   if (read !== undefined) return read;
-  const bare = trimDelimiters(text, kind);
+  const bare = trimQuotesAndSeparators(text, kind);
   return types.includes('string') && !types.includes('object') && schema.pattern !== undefined && accepts(bare)
     ? bare
     : undefined;
 }
 
 /** The words that are accepted in place of `follower` under `fe`, as alternatives of a regular expression. */
-export const FOLLOWER_WORDS = 'yes|on|true|fe|frontend|voter';
+export const FOLLOWER_SYNONYMS_PATTERN = 'yes|on|true|fe|frontend|voter';
 
 function wordIn(text: string, schema: SchemaNode): string | undefined {
-  const word = trimDelimiters(text).toLowerCase();
+  const word = trimQuotesAndSeparators(text).toLowerCase();
   const same = schema.enum?.find(one => one.toLowerCase() === word);
   if (same !== undefined || schema !== schemaDefinitions.fe) return same;
   if (isNoneWord(word) || word === '0') return 'none';
-  return word === '1' || FOLLOWER_WORDS.split('|').includes(word) ? 'follower' : undefined;
+  return word === '1' || FOLLOWER_SYNONYMS_PATTERN.split('|').includes(word) ? 'follower' : undefined;
 }
 
 /** Reads a list from one text, whose entries have blanks, commas or semicolons between them. */

@@ -3,7 +3,7 @@ import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
 import { isSafeVariableName } from '../rules/secret-variables.ts';
 import { describeCharacter } from '../source/character-name.ts';
 import { lineNumberAt, type Span } from '../source/span.ts';
-import type { NormalizedValue } from './clean-form.ts';
+import type { ValueSpellingFix } from './clean-form.ts';
 
 const COLUMNS = 80;
 
@@ -19,7 +19,7 @@ const named = (text: string): string => (text === '' ? 'nothing' : text.trim() =
  */
 export function valueBeforeAndAfterFormatting(
   text: string,
-  { at, clean }: NormalizedValue,
+  { at, clean }: ValueSpellingFix,
   width: number,
 ): readonly [written: string, clean: string] {
   // Mask a possible secret, unless it is clearly a variable name. That needs an underscore, because a single word in
@@ -75,7 +75,7 @@ const cut = (text: string, width: number): string => (text.length > width ? `${t
  * Returns an 80-column message that shows the first value that the compiler respelled, and counts the others. Returns
  * null if there is none.
  */
-export function summarizeNormalized(taken: readonly NormalizedValue[], text: string): string | null {
+export function summarizeSpellingFixes(taken: readonly ValueSpellingFix[], text: string): string | null {
   const [first] = taken;
   if (first === undefined) return null;
   const begin = `line ${lineNumberAt(text, first.at.start)}: read `;

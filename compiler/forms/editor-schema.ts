@@ -1,7 +1,12 @@
 import { renamedKeys } from '../rules/renamed-keys.ts';
 import { isConfMappingKind, type SchemaNode, schemaTypes } from '../schema/keys.ts';
-import { allowsEmptyMapping, FOLLOWER_WORDS, NONE_WORDS, valueKindOfNumericKey } from './clean-value.ts';
-import { caseInsensitivePattern, patternOfKind, patternWithDelimiters } from './value-kinds.ts';
+import {
+  allowsEmptyMapping,
+  FOLLOWER_SYNONYMS_PATTERN,
+  grammarNameForNumericKey,
+  NONE_SYNONYMS_PATTERN,
+} from './clean-value.ts';
+import { caseInsensitivePattern, patternAllowingSurroundingQuotes, regexSourceForValueKind } from './value-kinds.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -76,23 +81,26 @@ function formsOf(node: SchemaNode): Json[] {
   const types = schemaTypes(node);
   const isSingle = !types.includes('object') && !types.includes('array');
   const truth = types.includes('boolean')
-    ? [stringSchema(patternOfKind('truth')), { type: 'integer', enum: [0, 1] }]
+    ? [stringSchema(regexSourceForValueKind('truth')), { type: 'integer', enum: [0, 1] }]
     : [];
   if (node.enum !== undefined)
     return [
       stringSchema(
-        patternWithDelimiters(caseInsensitivePattern([...node.enum, FOLLOWER_WORDS, '0|1', NONE_WORDS].join('|'))),
+        patternAllowingSurroundingQuotes(
+          caseInsensitivePattern([...node.enum, FOLLOWER_SYNONYMS_PATTERN, '0|1', NONE_SYNONYMS_PATTERN].join('|')),
+        ),
       ),
       { type: ['boolean', 'integer'] },
     ];
   if (types.includes('integer') || types.includes('number'))
-    return [stringSchema(patternOfKind(valueKindOfNumericKey(node)))];
+    return [stringSchema(regexSourceForValueKind(grammarNameForNumericKey(node)))];
   if (isSingle && node.pattern !== undefined) {
     const numbers = kind === 'share' ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }] : [];
     const bytes = ['share', 'size', 'memory'].includes(kind) ? [{ type: 'integer', minimum: 1_000_000 }] : [];
     const counted = kind === 'cpuset' || kind === 'owner' ? [{ type: 'integer' }] : [];
     // Every text may have blanks around it, or run over several lines.
-    const form = patternOfKind(kind) ?? patternWithDelimiters(node.pattern.replace(/^\^|\$$/g, ''));
+    const form =
+      regexSourceForValueKind(kind) ?? patternAllowingSurroundingQuotes(node.pattern.replace(/^\^|\$$/g, ''));
     return [...truth, stringSchema(kind === 'host_key' ? undefined : form), ...numbers, ...bytes, ...counted];
   }
   // A list may be written as one text, and a mapping as the value of its only required key.

@@ -1,12 +1,12 @@
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
-import { declaredDigestsOf } from '../emit/declared-digests.ts';
-import { type ClusterReading, readCluster } from '../read.ts';
+import { hashDeclaredConfigPerHost } from '../emit/declared-digests.ts';
+import { type ClusterYamlReadResult, readCluster } from '../read.ts';
 import { expandAddressRange } from '../rules/addresses.ts';
 import { decodeClusterFile } from '../source/decode.ts';
 import { childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
 import { parseClusterYaml } from '../source/parse.ts';
 import { applyEdits, type TextEdit } from '../source/span.ts';
-import type { NormalizedValue } from './clean-form.ts';
+import type { ValueSpellingFix } from './clean-form.ts';
 
 /** One pass of formatting: its input text, and the edits to it in the order of the text. */
 export interface FormatPass {
@@ -46,25 +46,25 @@ export function formatClusterYaml(input: Parameters<typeof readCluster>[0], prop
   return errors.every(({ code }) => known.has(code)) ? fails : { outcome: 'would fail', text: clean.text, errors };
 }
 
-const errorsOf = ({ diagnostics }: ClusterReading): Diagnostic[] =>
+const errorsOf = ({ diagnostics }: ClusterYamlReadResult): Diagnostic[] =>
   diagnostics.filter(({ severity }) => severity === 'error');
 
 /** Returns a text for comparing the meaning of two cluster files: if it is equal, they compile to the same files. */
-const meaningOf = ({ cluster, root }: ClusterReading): string =>
-  JSON.stringify([cluster, root && [...declaredDigestsOf(root)]]);
+const meaningOf = ({ cluster, root }: ClusterYamlReadResult): string =>
+  JSON.stringify([cluster, root && [...hashDeclaredConfigPerHost(root)]]);
 
 /** Formats the text without checking that its meaning stays the same, for a caller that compiles the result itself. */
-export const formatUnchecked = (text: string): string =>
+export const formatClusterYamlWithoutVerifying = (text: string): string =>
   cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).taken).text;
 
-function cleanForm(text: string, taken: readonly NormalizedValue[]): { text: string; steps: FormatPass[] } {
+function cleanForm(text: string, taken: readonly ValueSpellingFix[]): { text: string; steps: FormatPass[] } {
   const values = { text, edits: taken.map(one => cleanEdit(text, one)) };
   const withValues = applyEdits(text, values.edits);
   const machines = { text: withValues, edits: expandHostRanges(withValues) };
   return { text: applyEdits(withValues, machines.edits), steps: [values, machines] };
 }
 
-function cleanEdit(text: string, { at: { start, end }, clean }: NormalizedValue): TextEdit {
+function cleanEdit(text: string, { at: { start, end }, clean }: ValueSpellingFix): TextEdit {
   const written = text.slice(start, end);
   // A `|` or `>` block includes its last line end, and may have a comment on its first line. Keep both.
   const comment = /^[|>]\S*([ \t]+#[^\r\n]*)/.exec(written)?.[1] ?? '';

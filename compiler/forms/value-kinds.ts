@@ -261,7 +261,7 @@ const delimiterPatterns = (kind: string): readonly [before: string, behind: stri
   kind === 'variable' ? ['\\s*', '\\s*'] : ['[\\s"\']*', '[\\s"\',;]*'];
 
 /** Removes the quotes, commas and blanks around a value that was copied from another format. */
-export const trimDelimiters = (text: string, kind = ''): string =>
+export const trimQuotesAndSeparators = (text: string, kind = ''): string =>
   kind === 'variable' ? text.trim() : text.replaceAll(/^[\s"']+|[\s"',;]+$/g, '');
 
 /** Longer texts are not normalized: no real value is that long, and the patterns are slow on a megabyte of blanks. */
@@ -278,7 +278,7 @@ export function normalizeValueOfKind(
   accepts: (text: string) => boolean = () => true,
 ): string | undefined {
   if (text.length > MAX_VALUE_LENGTH) return undefined;
-  const bare = trimDelimiters(text, kind);
+  const bare = trimQuotesAndSeparators(text, kind);
   for (const [pattern, read] of forms.get(kind) ?? []) {
     const form = formRegExps.get(pattern) ?? new RegExp(`^${pattern}$`);
     formRegExps.set(pattern, form);
@@ -290,13 +290,13 @@ export function normalizeValueOfKind(
 }
 
 /** Returns a pattern for all texts that `normalizeValueOfKind` may take, or undefined for a kind that takes any. */
-export const patternOfKind = (kind: string): string | undefined => {
+export const regexSourceForValueKind = (kind: string): string | undefined => {
   const all = forms.get(kind)?.map(([pattern]) => pattern);
-  return all === undefined ? undefined : patternWithDelimiters(all.join('|'), kind);
+  return all === undefined ? undefined : patternAllowingSurroundingQuotes(all.join('|'), kind);
 };
 
-/** Anchors a pattern, and allows the characters around it that `trimDelimiters` removes. */
-export const patternWithDelimiters = (pattern: string, kind = ''): string =>
+/** Anchors a pattern, and allows the characters around it that `trimQuotesAndSeparators` removes. */
+export const patternAllowingSurroundingQuotes = (pattern: string, kind = ''): string =>
   `^${delimiterPatterns(kind).join(`(?:${pattern})`)}$`;
 
 /** Returns what a word such as `yes` or `off` meant in YAML 1.1, or undefined for any other text. */

@@ -111,7 +111,7 @@ export type ContainerEnv = Readonly<Record<string, string>>;
  * @param files env files of the FE, or of all BEs, of one machine
  * @param used the keys that the import reads as settings
  */
-export function extraContainerEnv(files: readonly EnvFile[], used: ReadonlySet<string>): ContainerEnv {
+export function userAddedEnvVariables(files: readonly EnvFile[], used: ReadonlySet<string>): ContainerEnv {
   const [first] = files;
   return Object.fromEntries(
     Object.entries(first?.values ?? {}).filter(

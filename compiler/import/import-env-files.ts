@@ -8,11 +8,11 @@ import {
   type EnvFile,
   type EnvValueInFile,
   envValuesInFiles,
-  extraContainerEnv,
   parseEnvFile,
+  userAddedEnvVariables,
 } from './env-file.ts';
 import { type PlainMapping, withoutEmptyValues } from './mapping.ts';
-import { type ImportResult, type NodeOrigins, writeClusterYaml } from './write.ts';
+import { type ImportResult, type ImportSourceByNodeKind, writeClusterYaml } from './write.ts';
 
 interface TextFile {
   readonly file: string;
@@ -117,8 +117,8 @@ function machineOf({ app, services }: HostEnvFiles, problems: string[]): Machine
   return {
     app: parseEnvFile(app.file, app.text),
     ...found,
-    fe_env: extraContainerEnv(found.fe === null ? [] : [found.fe], usedKeys.fe),
-    be_env: extraContainerEnv(found.be, usedKeys.be),
+    fe_env: userAddedEnvVariables(found.fe === null ? [] : [found.fe], usedKeys.fe),
+    be_env: userAddedEnvVariables(found.be, usedKeys.be),
   };
 }
 
@@ -170,7 +170,10 @@ function addressesOf(machines: readonly Machine[], master: string | undefined, p
 /**
  * Returns the file in which the machine's FE and its BE were found. A machine with only an app.env gets both from it.
  */
-const originsOf = ({ app, fe, be }: Machine): NodeOrigins => ({ fe: (fe ?? app).file, be: (be[0] ?? app).file });
+const originsOf = ({ app, fe, be }: Machine): ImportSourceByNodeKind => ({
+  fe: (fe ?? app).file,
+  be: (be[0] ?? app).file,
+});
 
 function entryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): PlainMapping {
   if (fe === null && be.length === 0) return {};

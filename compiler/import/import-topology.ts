@@ -20,10 +20,10 @@ import {
   isFeRole,
   nodeKindOfRole,
 } from './server.ts';
-import { type FoundCluster, type ImportResult, writeClusterYaml } from './write.ts';
+import { type ImportedCluster, type ImportResult, writeClusterYaml } from './write.ts';
 
 /** Whether the text is a topology or an inventory rather than an env file. */
-export const isTopology = (text: string): boolean =>
+export const isInventoryOrTopologyText = (text: string): boolean =>
   isIniInventory(text) || /^\s*(fe_servers|hosts|children)\s*:/m.test(text);
 
 /**
@@ -34,7 +34,7 @@ export const isTopology = (text: string): boolean =>
 export function importTopology(text: string, version: string | null, out = 'cluster.yaml'): ImportResult {
   try {
     const ledger = new ImportedKeyTracker();
-    const read = readTopology(text, ledger, out);
+    const read = parseInventoryOrTopology(text, ledger, out);
     const found = describeCluster(read instanceof AnsibleInventory ? serversOfInventory(read) : read, ledger);
     return writeClusterYaml({ ...found, title: TITLE, version, notes: ledger.sentences() });
   } catch (error) {
@@ -50,7 +50,7 @@ const TITLE = 'Imported from a file that does not say everything: check version,
  * servers for a topology file of StarGo (another deployment tool for StarRocks).
  * @throws ImportError if the file is neither
  */
-export function readTopology(
+export function parseInventoryOrTopology(
   written: string,
   ledger: ImportedKeyTracker,
   out: string,
@@ -93,7 +93,7 @@ function readYaml(text: string, out: string): PlainMapping {
 function describeCluster(
   servers: readonly ImportedServer[],
   ledger: ImportedKeyTracker,
-): Omit<FoundCluster, 'title' | 'version' | 'notes'> {
+): Omit<ImportedCluster, 'title' | 'version' | 'notes'> {
   const machines = [...groupByKey(servers, ({ address }) => address)];
   const fes = machines.flatMap(([, all]) => all.find(({ role }) => isFeRole(role)) ?? []);
   const founder = fes.find(({ role }) => role === 'leader') ?? fes.find(({ role }) => role !== 'observer');

@@ -1,5 +1,5 @@
 import { splitPort } from '../contract/address.ts';
-import type { ImportedKeyTracker, SourceSetting } from './ledger.ts';
+import type { ImportedFileSetting, ImportedKeyTracker } from './ledger.ts';
 import type { PlainMapping } from './mapping.ts';
 import { ImportError } from './server.ts';
 
@@ -12,7 +12,7 @@ export interface InventoryGroup {
   /** The parent groups under which a YAML inventory lists machines of this group. */
   readonly listedBelow: Set<string>;
   /** Ordered by precedence, the highest first. */
-  readonly variables: SourceSetting[];
+  readonly variables: ImportedFileSetting[];
   /** The group's `ansible_group_priority`. Among groups of equal depth, the variables of the higher priority win. */
   priority: number;
 }
@@ -20,7 +20,7 @@ export interface InventoryGroup {
 export interface InventoryMachine {
   readonly groups: Set<InventoryGroup>;
   /** Ordered by precedence, the highest first. */
-  readonly variables: SourceSetting[];
+  readonly variables: ImportedFileSetting[];
 }
 
 /** The groups and machines of an inventory. As in Ansible, all mentions of one name are merged. */

@@ -1,7 +1,7 @@
 import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts';
 
 /** One key and its value in another tool's file. */
-export interface SourceSetting {
+export interface ImportedFileSetting {
   /** The part of the file, for the user: `global`, `fe_servers`, `the group be`. */
   readonly part: string;
   /** The machine that the setting is for, or null if it applies to all machines in its part of the file. */
@@ -15,22 +15,22 @@ export interface SourceSetting {
   readonly items?: readonly string[];
 }
 
-type Place = Pick<SourceSetting, 'part' | 'machine'>;
+type Place = Pick<ImportedFileSetting, 'part' | 'machine'>;
 
 /**
  * Tracks every key of the imported file, and which of them reached cluster.yaml. All values are read through it, so
  * every key that the import does not know or understand is reported to the user.
  */
 export class ImportedKeyTracker {
-  private readonly unused = new Set<SourceSetting>();
+  private readonly unused = new Set<ImportedFileSetting>();
   private readonly notes = new Set<string>();
 
   /**
    * Records each key of a mapping as not yet imported, and returns them. The entries under a `config` key are recorded
    * one by one, as lines of fe.conf or be.conf.
    */
-  enter(place: Place, keys: PlainMapping): SourceSetting[] {
-    const given = (name: string, value: unknown, isConf: boolean): SourceSetting => {
+  enter(place: Place, keys: PlainMapping): ImportedFileSetting[] {
+    const given = (name: string, value: unknown, isConf: boolean): ImportedFileSetting => {
       const isList = Array.isArray(value) && value.every(item => typeof item === 'string');
       const text = typeof value === 'string' ? value.trim() : null;
       const one = { ...place, name, isConf, text, ...(isList && { items: value }) };
@@ -49,7 +49,7 @@ export class ImportedKeyTracker {
    * @param read converts the text; it returns undefined for a value that cluster.yaml cannot take
    */
   take<T>(
-    from: readonly SourceSetting[],
+    from: readonly ImportedFileSetting[],
     names: readonly string[],
     read: (text: string) => T | undefined,
   ): T | undefined {
@@ -58,7 +58,7 @@ export class ImportedKeyTracker {
 
   /** Like `take`, for a setting that may also be a list. The entries are joined with `;`, as StarRocks writes them. */
   takeList<T>(
-    from: readonly SourceSetting[],
+    from: readonly ImportedFileSetting[],
     names: readonly string[],
     read: (text: string) => T | undefined,
   ): T | undefined {
@@ -69,9 +69,9 @@ export class ImportedKeyTracker {
   }
 
   private first<T>(
-    from: readonly SourceSetting[],
+    from: readonly ImportedFileSetting[],
     names: readonly string[],
-    read: (one: SourceSetting) => T | undefined,
+    read: (one: ImportedFileSetting) => T | undefined,
   ): T | undefined {
     const found = from.filter(({ name }) => names.includes(name));
     const values = found.map(read);

@@ -1,7 +1,7 @@
 import { type PlainYamlValue, parseAsSchemaValue, parseScalar } from '../forms/clean-value.ts';
 import { type BePortName, bePortNames, defaultPort } from '../ports/names.ts';
-import { confKeyRefusal } from '../rules/conf.ts';
-import { folderOfInstance } from '../rules/folders.ts';
+import { whyConfKeyIsForbidden } from '../rules/conf.ts';
+import { folderForBeInstance } from '../rules/folders.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import type { SchemaNode } from '../schema/keys.ts';
 import { SSH_KEY_SYNONYMS } from '../schema/misplaced-keys.ts';
@@ -142,7 +142,7 @@ export class HostEntryBuilder {
     const folder = this.value(first, names, FOLDERS.be_log);
     if (typeof folder !== 'string') return undefined;
     for (const [index, { settings }] of others.entries())
-      this.ledger.take(settings, names, text => text === folderOfInstance(folder, index + 1) || undefined);
+      this.ledger.take(settings, names, text => text === folderForBeInstance(folder, index + 1) || undefined);
     return folder;
   }
 
@@ -153,7 +153,7 @@ export class HostEntryBuilder {
     // put the data on BEs.
     const names = all
       .map(({ name }) => name)
-      .filter(name => name === 'run_mode' || !confKeyRefusal(name, `${kind}_conf`));
+      .filter(name => name === 'run_mode' || !whyConfKeyIsForbidden(name, `${kind}_conf`));
     const lines = names.map((name): [string, PlainYamlValue | undefined] => {
       const text = this.ledger.take(all, [name], one => (one.includes('{{') ? undefined : one));
       if (text === undefined || (name === 'run_mode' && text === 'shared_nothing')) return [name, undefined];

@@ -1,4 +1,4 @@
-import type { SourceSetting } from './ledger.ts';
+import type { ImportedFileSetting } from './ledger.ts';
 
 /**
  * The role of a server in an imported file. `fe` is an FE whose exact role the file does not give. `leader` becomes
@@ -13,7 +13,7 @@ export interface ImportedServer {
   /** The part of the file that gives it this role: `fe_servers`, `group be`. */
   readonly origin: string;
   /** The server's own settings, followed by those that it shares with other servers. */
-  readonly settings: readonly SourceSetting[];
+  readonly settings: readonly ImportedFileSetting[];
 }
 
 /** The file cannot be imported. The message is a sentence for the user. */

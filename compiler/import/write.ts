@@ -5,7 +5,7 @@ import type { Diagnostic } from '../diagnostics/diagnostic.ts';
 import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
 import { abbreviateList, plural } from '../diagnostics/wording.ts';
 import { canonicalJson } from '../emit/declared-digests.ts';
-import { formatUnchecked } from '../forms/format.ts';
+import { formatClusterYamlWithoutVerifying } from '../forms/format.ts';
 import type { Cluster } from '../model/cluster.ts';
 import { defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
 import { readCluster } from '../read.ts';
@@ -16,16 +16,16 @@ import { lineNumberAt } from '../source/span.ts';
 import { asPlainMapping, isPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
 
 /** Where the import found a machine's FE, BE and CN, as text for the user, such as `group fe` or `SHOW BACKENDS`. */
-export type NodeOrigins = Readonly<Partial<Record<'fe' | 'be' | 'cn', string>>>;
+export type ImportSourceByNodeKind = Readonly<Partial<Record<'fe' | 'be' | 'cn', string>>>;
 
-export interface FoundHost {
+export interface ImportedHost {
   /** The machine's complete entry of `hosts`, with secrets still in plain text. */
   readonly entry: PlainMapping;
-  readonly origins: NodeOrigins;
+  readonly origins: ImportSourceByNodeKind;
 }
 
 /** The cluster that an import found. A value is undefined if the source does not have it. */
-export interface FoundCluster {
+export interface ImportedCluster {
   /** The opening comment of cluster.yaml. It says where the import came from, and which settings that source lacks. */
   readonly title: string;
   readonly name?: string | undefined;
@@ -37,7 +37,7 @@ export interface FoundCluster {
   readonly fe_ports: Readonly<Partial<Record<FePortName, number | undefined>>>;
   /** Further keys of the file, such as `images`. */
   readonly more?: PlainMapping;
-  readonly hosts: readonly FoundHost[];
+  readonly hosts: readonly ImportedHost[];
   readonly notes: readonly string[];
 }
 
@@ -66,19 +66,20 @@ export type ImportResult = ImportSuccess | ImportFailure;
  * Renders an imported cluster as cluster.yaml, and checks that the text compiles. An optional setting that the compiler
  * refuses is left out and listed in the notes.
  */
-export const writeClusterYaml = (found: FoundCluster): ImportResult =>
+export const writeClusterYaml = (found: ImportedCluster): ImportResult =>
   writeUntilItCompiles(
     found,
     found.hosts.map(({ entry }) => withSecretsAsVariables(entry)),
   );
 
-function writeUntilItCompiles(found: FoundCluster, entries: readonly PlainMapping[]): ImportResult {
+function writeUntilItCompiles(found: ImportedCluster, entries: readonly PlainMapping[]): ImportResult {
   const replication = replicationOf(found, entries);
   const notes = [...new Set([...found.notes, ...replication.notes, ...secretNotes(entries)])];
   const text = header(found.title, notes) + body(found, entries, replication.replicas);
   const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
   // Normalize the values, which are still spelt as they were on the machines.
-  if (cluster !== null) return { text: formatUnchecked(text), machines: machinesOf(cluster, found), notes };
+  if (cluster !== null)
+    return { text: formatClusterYamlWithoutVerifying(text), machines: machinesOf(cluster, found), notes };
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
   const lines = optionalLines(text);
   const lasting = errors.filter(({ line }) => !lines.has(line));
@@ -140,8 +141,8 @@ const header = (title: string, notes: readonly string[]): string => {
   return `${lines.map(line => `# ${replaceControlCharacters(line)}`.trimEnd()).join('\n')}\n\n`;
 };
 
-function body(found: FoundCluster, entries: readonly PlainMapping[], replicas: number): string {
-  const { defaults, hosts } = factorOutDefaults(entries);
+function body(found: ImportedCluster, entries: readonly PlainMapping[], replicas: number): string {
+  const { defaults, hosts } = moveSharedSettingsToDefaults(entries);
   const fePorts = fePortNames.map(name => [name, unlessDefault(found.fe_ports[name], defaultPort(name))]);
   const ports = withoutEmptyValues({ ...asPlainMapping(defaults['ports']), ...Object.fromEntries(fePorts) });
   const file = withoutEmptyValues({
@@ -180,7 +181,7 @@ const unlessDefault = <T>(value: T, byDefault: T): T | undefined => (value === b
  * on another machine, and creates no table with more replicas than there are BEs.
  */
 function replicationOf(
-  { replicas, more }: FoundCluster,
+  { replicas, more }: ImportedCluster,
   entries: readonly PlainMapping[],
 ): { replicas: number; notes: string[] } {
   const wanted = replicas ?? topLevelSchemas.default_replication_num.default;
@@ -192,7 +193,7 @@ function replicationOf(
   return { replicas: counts.length, notes: [`\`default_replication_num\` is ${is}, because ${reason}.`] };
 }
 
-const machinesOf = ({ hosts, master_host }: Cluster, found: FoundCluster): ImportSuccess['machines'] =>
+const machinesOf = ({ hosts, master_host }: Cluster, found: ImportedCluster): ImportSuccess['machines'] =>
   hosts.map(({ address, fe, be }, position) => {
     const origins = found.hosts[position]?.origins ?? {};
     const bes = be.filter(({ index }) => index !== 'cn').length;
@@ -245,7 +246,7 @@ const DEFAULTS_KEYS = [
  * Shortens the host entries without changing their meaning: values that all machines share move into `defaults`, and an
  * entry with no other keys becomes a bare address.
  */
-export function factorOutDefaults(entries: readonly PlainMapping[]): {
+export function moveSharedSettingsToDefaults(entries: readonly PlainMapping[]): {
   readonly defaults: PlainMapping;
   readonly hosts: readonly unknown[];
 } {

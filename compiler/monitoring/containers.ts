@@ -1,5 +1,9 @@
 import { bracketIpv6, hostPort } from '../contract/address.ts';
-import { type MonitoringKind, TOOL_DATA_FOLDERS, type ToolName } from '../contract/cluster-json.ts';
+import {
+  AUXILIARY_SERVICE_DATA_FOLDERS,
+  type AuxiliaryServiceName,
+  type MonitoringKind,
+} from '../contract/cluster-json.ts';
 import {
   type ComposeService,
   composeVolumes,
@@ -12,17 +16,17 @@ import { renderAlertRules } from './alerts.ts';
 import { nodesDashboard } from './nodes-dashboard.ts';
 import { overviewDashboard } from './overview-dashboard.ts';
 import { prometheusConfig, prometheusTargets } from './prometheus.ts';
-import { monitoringKinds, toolServiceName } from './tool-kinds.ts';
+import { auxiliaryServiceName, monitoringKinds } from './tool-kinds.ts';
 
 /** Returns the services of Prometheus, Alertmanager and Grafana; none except on the monitoring host. */
-export function monitoringServices({ address, monitoring }: Host): (readonly [ToolName, ComposeService])[] {
+export function monitoringServices({ address, monitoring }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
   if (monitoring === null) return [];
   const own = {
     prometheus: prometheus(address, monitoring),
     alertmanager: alertmanager(address, monitoring),
     grafana: grafana(address, monitoring),
   };
-  return monitoringKinds.map(kind => [toolServiceName(kind), { ...commonSettings(kind), ...own[kind] }]);
+  return monitoringKinds.map(kind => [auxiliaryServiceName(kind), { ...commonSettings(kind), ...own[kind] }]);
 }
 
 const commonSettings = (kind: MonitoringKind): ComposeService => ({
@@ -31,17 +35,17 @@ const commonSettings = (kind: MonitoringKind): ComposeService => ({
   oom_score_adj: 1000,
   restart: 'unless-stopped',
   stop_grace_period: '60s',
-  ...loggingAndLabels(toolServiceName(kind), kind.toUpperCase()),
+  ...loggingAndLabels(auxiliaryServiceName(kind), kind.toUpperCase()),
 });
 
-const dataOf = (kind: MonitoringKind): string => `./data/${kind}:${TOOL_DATA_FOLDERS[kind]}`;
+const dataOf = (kind: MonitoringKind): string => `./data/${kind}:${AUXILIARY_SERVICE_DATA_FOLDERS[kind]}`;
 
 const prometheus = (address: string, { ports, retention }: MonitoringSettings): ComposeService => ({
   command: [
     '--config.file=/etc/prometheus/prometheus.yml',
     // Let Prometheus reload changed files by itself, so that new rules and targets need no restart.
     '--config.auto-reload',
-    `--storage.tsdb.path=${TOOL_DATA_FOLDERS.prometheus}`,
+    `--storage.tsdb.path=${AUXILIARY_SERVICE_DATA_FOLDERS.prometheus}`,
     `--storage.tsdb.retention.time=${retention}`,
     ...listen(address, ports.prometheus),
   ],
@@ -51,7 +55,7 @@ const prometheus = (address: string, { ports, retention }: MonitoringSettings): 
 const alertmanager = (address: string, monitoring: MonitoringSettings): ComposeService => ({
   command: [
     `--config.file=${CONFIG}`,
-    `--storage.path=${TOOL_DATA_FOLDERS.alertmanager}`,
+    `--storage.path=${AUXILIARY_SERVICE_DATA_FOLDERS.alertmanager}`,
     // Turn off clustering: there is only one Alertmanager.
     '--cluster.listen-address=',
     ...listen(address, monitoring.ports.alertmanager),
@@ -62,11 +66,13 @@ const alertmanager = (address: string, monitoring: MonitoringSettings): ComposeS
 const CONFIG = '/etc/alertmanager/alertmanager.yml';
 
 /** Tells whether cluster.yaml says who gets the alerts. */
-export const sendsAlerts = ({ alertmanager_files }: MonitoringSettings): boolean =>
+export const hasAlertmanagerConfig = ({ alertmanager_files }: MonitoringSettings): boolean =>
   alertmanager_files.some(({ target }) => target === CONFIG);
 
 const alertmanagerFiles = (monitoring: MonitoringSettings): readonly ContainerFile[] =>
-  sendsAlerts(monitoring) ? monitoring.alertmanager_files : [NO_RECEIVER_CONFIG, ...monitoring.alertmanager_files];
+  hasAlertmanagerConfig(monitoring)
+    ? monitoring.alertmanager_files
+    : [NO_RECEIVER_CONFIG, ...monitoring.alertmanager_files];
 
 /** A fallback alertmanager.yml that discards all alerts, because Alertmanager does not start without a receiver. */
 const NO_RECEIVER_CONFIG: ContainerFile = {

@@ -1,23 +1,27 @@
-import type { MonitoringKind, ToolKind, ToolName } from '../contract/cluster-json.ts';
+import type { AuxiliaryServiceKind, AuxiliaryServiceName, MonitoringKind } from '../contract/cluster-json.ts';
 import type { Host } from '../model/cluster.ts';
 
 export const monitoringKinds = ['prometheus', 'alertmanager', 'grafana'] as const satisfies MonitoringKind[];
 
-export const isMonitoringTool = (kind: ToolKind): boolean => monitoringKinds.some(one => one === kind);
+export const isMonitoringTool = (kind: AuxiliaryServiceKind): boolean => monitoringKinds.some(one => one === kind);
 
-export const toolKinds = [...monitoringKinds, 'haproxy', 'keepalived'] as const satisfies ToolKind[];
+export const auxiliaryServiceKinds = [
+  ...monitoringKinds,
+  'haproxy',
+  'keepalived',
+] as const satisfies AuxiliaryServiceKind[];
 
 /** Returns the tools that the host runs beside FE and BE. */
-export const toolsOnHost = ({ monitoring, proxy }: Host): readonly ToolKind[] => [
+export const auxiliaryServicesOnHost = ({ monitoring, proxy }: Host): readonly AuxiliaryServiceKind[] => [
   ...(monitoring === null ? [] : monitoringKinds),
   ...(proxy === null ? [] : (['haproxy'] as const)),
   ...(proxy === null || proxy.address === null ? [] : (['keepalived'] as const)),
 ];
 
 /** Name of a tool's service and of its container. */
-export const toolServiceName = (kind: ToolKind): ToolName => `starrocks-${kind}`;
+export const auxiliaryServiceName = (kind: AuxiliaryServiceKind): AuxiliaryServiceName => `starrocks-${kind}`;
 
-export const mapMonitoringKinds = <T>(value: (kind: MonitoringKind) => T): Record<MonitoringKind, T> => ({
+export const recordPerMonitoringTool = <T>(value: (kind: MonitoringKind) => T): Record<MonitoringKind, T> => ({
   prometheus: value('prometheus'),
   alertmanager: value('alertmanager'),
   grafana: value('grafana'),

@@ -1,12 +1,12 @@
 import type { BeIndex } from '../contract/cluster-json.ts';
 import { jsonField, jsonList } from '../contract/unchecked-json.ts';
-import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { capitalize } from '../diagnostics/wording.ts';
 import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
 import type { Located, Span } from '../source/span.ts';
 import {
   type BePortName,
-  beLabel,
+  beDisplayName,
   bePortNames,
   defaultPort,
   type FePortName,
@@ -45,7 +45,7 @@ export interface AllocatedPorts {
   readonly fe: FePorts;
   /** The ports of each BE, indexed first by host and then by BE, both in the order of the request. */
   readonly be: readonly (readonly BePorts[])[];
-  readonly findings: readonly SourceFinding[];
+  readonly findings: readonly ClusterYamlFinding[];
 }
 
 /** A port of a machine, and the service that uses it. */
@@ -66,7 +66,7 @@ interface Claim {
  * with fewer instances.
  */
 export function allocatePorts(request: PortRequest, previous: PreviousPorts): AllocatedPorts {
-  const findings: SourceFinding[] = [];
+  const findings: ClusterYamlFinding[] = [];
   const fe = portsOfFes(request, previous);
   const be = request.hosts.map(host => allocateHost(host, fe, previous, findings));
   const first = request.hosts.find(({ carriesFe }) => carriesFe);
@@ -87,7 +87,7 @@ function portsOfFes(request: PortRequest, previous: PreviousPorts): FeClaim[] {
 }
 
 /** Reports collisions among the FE's own ports for one host only, because they are the same on every host. */
-function collisionsOfFes(fe: readonly FeClaim[], { address, at }: HostRequest): SourceFinding[] {
+function collisionsOfFes(fe: readonly FeClaim[], { address, at }: HostRequest): ClusterYamlFinding[] {
   const claims = fe.map((claim): Claim => ({ ...claim, at: claim.at ?? at }));
   return claims.flatMap((claim, index) => {
     const other = claims.slice(0, index).find(({ port }) => port === claim.port);
@@ -96,14 +96,14 @@ function collisionsOfFes(fe: readonly FeClaim[], { address, at }: HostRequest): 
 }
 
 /** Keeps the first of several equal findings, because a port in `defaults` causes the same collision on every host. */
-const distinct = (findings: readonly SourceFinding[]): SourceFinding[] =>
+const distinct = (findings: readonly ClusterYamlFinding[]): ClusterYamlFinding[] =>
   uniqueBy(findings, ({ code, at, message }) => `${code} ${at.start} ${message.replace(/^On \S+ /, '')}`);
 
 function allocateHost(
   host: HostRequest,
   fe: readonly FeClaim[],
   previous: PreviousPorts,
-  findings: SourceFinding[],
+  findings: ClusterYamlFinding[],
 ): BePorts[] {
   const taken = new Map<number, Claim>();
   const claim = (next: Claim): void => {
@@ -117,7 +117,8 @@ function allocateHost(
   }
   for (const port of confClaims(host.monitoring_ports, '`monitoring`')) claim(port);
   for (const port of confClaims(host.proxy_ports, '`clients`')) claim(port);
-  for (const { index, conf_ports } of host.be) for (const port of confClaims(conf_ports, beLabel(index))) claim(port);
+  for (const { index, conf_ports } of host.be)
+    for (const port of confClaims(conf_ports, beDisplayName(index))) claim(port);
   const fixed = host.be.map(instance => fixedPorts(host.address, instance, previous));
   for (const origin of ['written', 'allocated'])
     for (const port of fixed.flat()) if (port.origin === origin) claim(port);
@@ -128,7 +129,7 @@ function allocateHost(
     const moved: Claim[] = [];
     for (const name of bePortNames.filter(wanted => !claims.some(({ name: given }) => given === wanted))) {
       const port = nextFree(defaultPort(name), taken, avoided);
-      const given: Claim = { port, name, owner: beLabel(instance.index), origin: 'default', at: instance.at };
+      const given: Claim = { port, name, owner: beDisplayName(instance.index), origin: 'default', at: instance.at };
       taken.set(port, given);
       claims.push(given);
       if (port !== defaultPort(name)) moved.push(given);
@@ -149,7 +150,7 @@ function fixedPorts(address: string, instance: InstanceRequest, previous: Previo
   const before = previous.be.get(beInstanceKey(address, instance.index)) ?? {};
   return bePortNames.flatMap((name): Claim[] => {
     const written = instance.ports[name];
-    const owner = beLabel(instance.index);
+    const owner = beDisplayName(instance.index);
     if (written !== undefined) return [{ port: written.value, name, owner, origin: 'written', at: written.at }];
     const allocated = before[name];
     return allocated === undefined ? [] : [{ port: allocated, name, owner, origin: 'allocated', at: instance.at }];
@@ -172,7 +173,7 @@ function recordOf<Name extends FePortName | BePortName>(
 
 const origins = { written: '', allocated: ', as allocated before', default: ', the default' } as const;
 
-function collision(address: string, first: Claim, second: Claim): SourceFinding {
+function collision(address: string, first: Claim, second: Claim): ClusterYamlFinding {
   // Report the error at a port that is written in cluster.yaml, because the user can change it there. If both ports are
   // written, choose the later one.
   const swap = first.origin === 'written' && (second.origin !== 'written' || first.at.start > second.at.start);
@@ -197,12 +198,12 @@ function hintFor(culprit: Claim, { at, port }: Claim): string {
   return 'Give one of them another port.';
 }
 
-function movedPorts(address: string, { index, at }: InstanceRequest, moved: readonly Claim[]): SourceFinding {
+function movedPorts(address: string, { index, at }: InstanceRequest, moved: readonly Claim[]): ClusterYamlFinding {
   const ports = moved.map(({ name, port }) => `\`${name}\` ${port}`).join(', ');
   return {
     code: 'N_PORT_MOVED',
     at,
-    message: `${capitalize(beLabel(index))} of ${address} gets ${ports}: the default is taken.`,
+    message: `${capitalize(beDisplayName(index))} of ${address} gets ${ports}: the default is taken.`,
     hint: 'generated/cluster.json keeps the ports from now on; to choose others, write them under `ports`.',
   };
 }

@@ -5,7 +5,7 @@ import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
 import { applyEdits, type TextEdit } from '../source/span.ts';
 
 /** Ports to write into cluster.yaml: those of all FEs, and those of BE instances. */
-export interface WantedPorts {
+export interface PortsToWrite {
   readonly fe: Partial<FePorts>;
   readonly be: readonly { readonly address: string; readonly index: BeIndex; readonly ports: Partial<BePorts> }[];
 }
@@ -24,7 +24,7 @@ class Unplaceable extends Error {}
  * @param text a cluster.yaml that compiles
  * @returns the new text, and the addresses (`defaults` for the FEs) whose ports the user must write by hand
  */
-export function rewritePorts(text: string, wanted: WantedPorts): { text: string; unplaced: string[] } {
+export function rewritePorts(text: string, wanted: PortsToWrite): { text: string; unplaced: string[] } {
   const root = parseDocument(text, { version: '1.2' }).contents;
   if (!isMap(root)) return { text, unplaced: ['defaults', ...wanted.be.map(({ address }) => address)] };
   const edits: TextEdit[] = [];
@@ -46,7 +46,7 @@ export function rewritePorts(text: string, wanted: WantedPorts): { text: string;
   return { text: applyEdits(text, edits), unplaced };
 }
 
-function treesByAddress(wanted: WantedPorts): Map<string, { [key: string]: Tree }> {
+function treesByAddress(wanted: PortsToWrite): Map<string, { [key: string]: Tree }> {
   const trees = new Map<string, { [key: string]: Tree }>();
   for (const { address, index, ports } of wanted.be) {
     if (Object.keys(ports).length === 0) continue;

@@ -37,5 +37,5 @@ export const isAtLeast = (release: string, lowest: string): boolean => compareRe
 export const seriesOf = (release: string): string => release.split('.').slice(0, 2).join('.');
 
 /** Returns the entry of `RELEASE_SERIES` for a release's minor version, such as 4.1; undefined if there is none. */
-export const knownSeries = (release: string): ReleaseSeries | undefined =>
+export const findReleaseSeries = (release: string): ReleaseSeries | undefined =>
   RELEASE_SERIES.find(({ name }) => name === seriesOf(release));

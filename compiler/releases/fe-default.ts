@@ -7,11 +7,11 @@ import { RELEASE_SERIES } from './release-table.ts';
  * running FEs of 4.1 and 4.2). If a default has changed, the entry is an object keyed by the minor versions that
  * changed it. `*` stands for the FE's own folder, or for a value that the FE derives from its machine.
  */
-const table: Readonly<Record<string, string | Readonly<Record<string, string>>>> = defaults;
+const FE_DEFAULTS: Readonly<Record<string, string | Readonly<Record<string, string>>>> = defaults;
 
-export const FE_CONF_KEYS: readonly string[] = Object.keys(table);
+export const FE_CONF_KEYS: readonly string[] = Object.keys(FE_DEFAULTS);
 
-const entryOf = (name: string) => (Object.hasOwn(table, name) ? table[name] : undefined);
+const entryOf = (name: string) => (Object.hasOwn(FE_DEFAULTS, name) ? FE_DEFAULTS[name] : undefined);
 
 /** Returns the defaults that a key has had in any series; none for a key that is not known. */
 export function feDefaultsOfAllSeries(name: string): string[] {
@@ -20,7 +20,7 @@ export function feDefaultsOfAllSeries(name: string): string[] {
 }
 
 /** Whether an FE derives the default of this key from its machine. */
-export const isDerivedFromMachine = (name: string): boolean => entryOf(name) === '*';
+export const isFeDefaultMachineDependent = (name: string): boolean => entryOf(name) === '*';
 
 /** The only series whose defaults were not checked: a default that is new in 4.1 may already be new in 4.0. */
 const UNVERIFIED_SERIES = '4.0';

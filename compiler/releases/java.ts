@@ -1,10 +1,11 @@
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { knownSeries } from './compare.ts';
+import { findReleaseSeries } from './compare.ts';
 import options from './jvm-options.json' with { type: 'json' };
 import { RELEASE_SERIES } from './release-table.ts';
 
 /** Returns the major version of the JDK in the images of a release. A series newer than the table has the newest. */
-export const javaVersionOf = (release: string): number => (knownSeries(release) ?? RELEASE_SERIES.at(-1))?.java ?? 0;
+export const javaVersionOf = (release: string): number =>
+  (findReleaseSeries(release) ?? RELEASE_SERIES.at(-1))?.java ?? 0;
 
 /**
  * Whether a JVM accepts an option. `-`: never. `d`, `e`: only after the option that unlocks diagnostic or experimental

@@ -153,4 +153,4 @@ export const S3_VOLUME_PROPERTIES: readonly string[] = [
 /**
  * The first StarRocks release that `S3_VOLUME_PROPERTIES` was not checked against, and that may have more properties.
  */
-export const S3_PROPERTIES_KNOWN_UNTIL = '4.2.0';
+export const FIRST_RELEASE_WITH_UNCHECKED_S3_PROPERTIES = '4.2.0';

@@ -106,7 +106,7 @@ function bySeries<Of>(groups: Groups<Of>, entries: (of: Of) => (readonly [string
 
 /**
  * Whether a running node of this release accepts a new value for the setting. An accepted value may still have no
- * effect: `isLiveSetting` checks that too.
+ * effect: `takesEffectWithoutRestart` checks that too.
  */
 export const isMutableSetting = (node: FeOrBe, name: string, release: string): boolean =>
   mutableBySeries[node].get(seriesOf(release))?.has(name) === true;
@@ -117,7 +117,7 @@ export const mutableSettings = (node: FeOrBe, release: string): string[] => [
 ];
 
 /** Whether a running node of this release can take over another value, with the same effect as a restart. */
-export const isLiveSetting = (node: FeOrBe, name: string, release: string): boolean =>
+export const takesEffectWithoutRestart = (node: FeOrBe, name: string, release: string): boolean =>
   isMutableSetting(node, name, release) && !NEEDS_RESTART[node].has(name) && !VACUUM.test(name);
 
 /** Returns the value that a node of this release has without a line in its conf file; null if that is not known. */
@@ -131,7 +131,7 @@ export const BE_FLOAT_SETTINGS: ReadonlySet<string> = new Set(table.be_double);
  * Settings that a node changes by itself, so a value other than the default does not prove that a person set it
  * (PublishVersionDaemon.java; exec_env.cpp, datacache.cpp, compaction_scheduler.cpp).
  */
-export const SELF_ADJUSTED_SETTINGS: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
+export const SETTINGS_NODES_CHANGE_THEMSELVES: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
   fe: new Set(['publish_version_max_threads']),
   be: new Set([
     'compaction_memory_limit_per_worker',

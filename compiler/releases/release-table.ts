@@ -74,13 +74,13 @@ export const UPGRADE_PREREQUISITES: readonly UpgradePrerequisite[] = [
  * A limit on downgrades. Once an FE of release `since` or later has written metadata, a downgrade to the minor version
  * `into` must go to release `lowest` or later, because earlier ones cannot read that metadata.
  */
-export interface DowngradeFloor {
+export interface DowngradeLimit {
   readonly since: string;
   readonly into: string;
   readonly lowest: string;
 }
 
-export const DOWNGRADE_FLOORS: readonly DowngradeFloor[] = [
+export const DOWNGRADE_LIMITS: readonly DowngradeLimit[] = [
   { since: '3.0.0', into: '2.5', lowest: '2.5.3' },
   { since: '3.4.0', into: '3.3', lowest: '3.3.9' },
   { since: '3.5.0', into: '3.4', lowest: '3.4.6' },
@@ -95,7 +95,7 @@ export const DOWNGRADE_FLOORS: readonly DowngradeFloor[] = [
 ];
 
 /** The first release with each behaviour. */
-export const FIRST_RELEASE_WITH = {
+export const FIRST_RELEASE_BY_FEATURE = {
   /**
    * FEs write the image of their metadata only to `image/v2`, and no longer also to `image` (GlobalStateMgr.saveImage).
    */

@@ -1,7 +1,7 @@
-import { compareReleases, isAtLeast, knownSeries, seriesOf } from './compare.ts';
+import { compareReleases, findReleaseSeries, isAtLeast, seriesOf } from './compare.ts';
 import {
-  DOWNGRADE_FLOORS,
-  type DowngradeFloor,
+  DOWNGRADE_LIMITS,
+  type DowngradeLimit,
   IRREVERSIBLE_SETTINGS,
   type IrreversibleSetting,
   RELEASE_SERIES,
@@ -61,8 +61,8 @@ const manualDowngrade = (from: string, to: string): VersionChangeObstacle | null
     : null;
 
 /** Returns the strictest rule on how old a release of the series of `to` may be after a downgrade from `from`. */
-function floorOf(from: string, to: string): DowngradeFloor | undefined {
-  return DOWNGRADE_FLOORS.filter(({ since, into }) => isAtLeast(from, since) && into === seriesOf(to))
+function floorOf(from: string, to: string): DowngradeLimit | undefined {
+  return DOWNGRADE_LIMITS.filter(({ since, into }) => isAtLeast(from, since) && into === seriesOf(to))
     .sort((a, b) => compareReleases(a.lowest, b.lowest))
     .at(-1);
 }
@@ -91,8 +91,8 @@ export const settingsBlockingDowngrade = (from: string, to: string): readonly Ir
   IRREVERSIBLE_SETTINGS.filter(({ since }) => isAtLeast(from, since) && !isAtLeast(to, since));
 
 /** Returns a sentence about a newer patch of the same series, or about the end of the series, or nothing. */
-export function patchAdvice(release: string): string[] {
-  const series = knownSeries(release);
+export function newerPatchOrEndOfLifeNotice(release: string): string[] {
+  const series = findReleaseSeries(release);
   if (series === undefined) return [];
   const newer = compareReleases(release, series.newest) < 0;
   if (series.maintained) {
@@ -113,7 +113,7 @@ export function patchAdvice(release: string): string[] {
 export function downgradeWarning(from: string, to: string): string | null {
   const lowest = lowestDowngradeTarget(from, to);
   if (lowest === null) return null;
-  const newest = knownSeries(from)?.newest;
+  const newest = findReleaseSeries(from)?.newest;
   const known = newest !== undefined && isAtLeast(newest, lowest);
   const first = known
     ? `Upgrade to ${lowest} or a later release of ${seriesOf(from)} first`

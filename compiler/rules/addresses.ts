@@ -1,13 +1,21 @@
-import { isHostName, isIpv4, isIpv6, isNameAddress, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import {
+  isHostName,
+  isHostNameRatherThanIp,
+  isIpv4,
+  isIpv6,
+  parseIpv4,
+  shortIpv6,
+  splitPort,
+} from '../contract/address.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { Located, Span } from '../source/span.ts';
-import type { ClusterDraft, DraftHost } from './draft.ts';
+import type { UnvalidatedCluster, UnvalidatedHost } from './draft.ts';
 
 /**
  * Checks that each address is the IP address or the name of a machine and occurs once, because it is the identity of a
  * node. Names are allowed only if all hosts have one, and so are IPv6 and loopback addresses.
  */
-export function checkHostAddresses(draft: ClusterDraft): SourceFinding[] {
+export function checkHostAddresses(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const addresses = draft.hosts.flatMap(({ address }) => address ?? []);
   const master = draft.master_host === undefined ? [] : [draft.master_host];
   const malformed = [...addresses, ...master].flatMap(checkMachineAddress);
@@ -47,11 +55,11 @@ export const isMachineAddress = (text: string): boolean =>
     correctAddressTypo(text) === undefined);
 
 /** True if every host has a valid address. Otherwise rules cannot tell which machines the cluster has. */
-export const allAddressesValid = (hosts: readonly DraftHost[]): boolean =>
+export const allAddressesValid = (hosts: readonly UnvalidatedHost[]): boolean =>
   hosts.every(({ address }) => address !== undefined && isMachineAddress(address.value));
 
 /** True if no entry is a range or a list of addresses. Otherwise rules cannot count the machines. */
-export const isHostCountKnown = (hosts: readonly DraftHost[]): boolean =>
+export const hasNoAddressRanges = (hosts: readonly UnvalidatedHost[]): boolean =>
   hosts.every(({ address }) => address === undefined || expandAddressRange(address.value) === undefined);
 
 export const isLoopback = (text: string): boolean => parseIpv4(text)?.[0] === 127;
@@ -60,15 +68,15 @@ export const isLoopback = (text: string): boolean => parseIpv4(text)?.[0] === 12
  * Refuses an SSH server that has only digits and dots but is not a valid IPv4 address. A resolver would read
  * `192.168.1` or `192.168.001.012` as the address of an unintended machine.
  */
-export const checkNumericServer = (server: Located<string> | undefined): SourceFinding[] =>
+export const checkMalformedIpv4Server = (server: Located<string> | undefined): ClusterYamlFinding[] =>
   server !== undefined && /^[\d.]+$/.test(server.value) && !isIpv4(server.value) ? checkMachineAddress(server) : [];
 
 /** Refuses everything that cannot be the address or the name of a machine. */
-export function checkMachineAddress({ value, at }: Located<string>): SourceFinding[] {
+export function checkMachineAddress({ value, at }: Located<string>): ClusterYamlFinding[] {
   const parsed = parseIpv4(value);
   if (parsed !== undefined) return reserved(parsed, value, at);
   if (isMachineAddress(value)) return [];
-  const finding = (code: SourceFinding['code'], message: string, hint: string): SourceFinding[] => [
+  const finding = (code: ClusterYamlFinding['code'], message: string, hint: string): ClusterYamlFinding[] => [
     { code, at, message, hint },
   ];
   const several = expandAddressRange(value);
@@ -76,7 +84,7 @@ export function checkMachineAddress({ value, at }: Located<string>): SourceFindi
     const entries = several.slice(0, 3).map(one => `\`- ${one}\``);
     return finding(
       'E_ADDRESS',
-      `\`${value.slice(0, 60)}\` is ${several.length} ${isNameAddress(several[0] ?? '') ? 'names' : 'addresses'}, but each machine needs its own entry.`,
+      `\`${value.slice(0, 60)}\` is ${several.length} ${isHostNameRatherThanIp(several[0] ?? '') ? 'names' : 'addresses'}, but each machine needs its own entry.`,
       `Write ${entries.join(', ')}${several.length > 3 ? ' and so on' : ''}, each on a line: \`npm run format\` does it.`,
     );
   }
@@ -106,7 +114,11 @@ export function checkMachineAddress({ value, at }: Located<string>): SourceFindi
   );
 }
 
-function reserved([a, , , d]: readonly [number, number, number, number], value: string, at: Span): SourceFinding[] {
+function reserved(
+  [a, , , d]: readonly [number, number, number, number],
+  value: string,
+  at: Span,
+): ClusterYamlFinding[] {
   const why =
     a === 0
       ? 'means “any address”'
@@ -131,11 +143,11 @@ function reserved([a, , , d]: readonly [number, number, number, number], value: 
 }
 
 /** Explains a text that looks like an IPv6 address, and is not the short form of one that a machine can have. */
-function explainBadIpv6(value: string, at: Span): SourceFinding[] {
+function explainBadIpv6(value: string, at: Span): ClusterYamlFinding[] {
   const { host, port } = splitPort(value);
   // Strip the brackets, and a zone (`%eth0`) or network prefix (`/64`) after the address.
   const short = shortIpv6(host.replaceAll(/^\[|[%/].*|\]$/g, ''));
-  const refuse = (code: SourceFinding['code'], why: string, hint: string): SourceFinding[] => [
+  const refuse = (code: ClusterYamlFinding['code'], why: string, hint: string): ClusterYamlFinding[] => [
     { code, at, message: `\`${value.slice(0, 60)}\` ${why}.`, hint },
   ];
   if (short === undefined)
@@ -157,19 +169,19 @@ const VERSIONS = { ipv4: 'IPv4', ipv6: 'IPv6' } as const;
 
 /** Returns the kind of an address. All machines of a cluster must have the same kind. */
 export const addressKind = (address: string): 'name' | 'ipv4' | 'ipv6' =>
-  isNameAddress(address) ? 'name' : isIpv6(address) ? 'ipv6' : 'ipv4';
+  isHostNameRatherThanIp(address) ? 'name' : isIpv6(address) ? 'ipv6' : 'ipv4';
 
 /**
  * Refuses a mix of names, IPv4 and IPv6, and reports the addresses that are in the minority. StarRocks would register a
  * machine by name or by address depending on the leader, and an FE does not start if it is registered the other way. A
  * node also listens and resolves names only for the IP version of its own address.
  */
-function checkMixedKinds(addresses: readonly Located<string>[]): SourceFinding[] {
+function checkMixedKinds(addresses: readonly Located<string>[]): ClusterYamlFinding[] {
   const valid = addresses.filter(({ value }) => isMachineAddress(value));
   const count = (kind: string): number => valid.filter(({ value }) => addressKind(value) === kind).length;
   const [usual = 'ipv4'] = (['ipv4', 'ipv6', 'name'] as const).toSorted((a, b) => count(b) - count(a));
   const others = valid.filter(({ value }) => addressKind(value) !== usual);
-  return others.map(({ value, at }): SourceFinding => {
+  return others.map(({ value, at }): ClusterYamlFinding => {
     if (usual === 'name')
       return {
         code: 'E_ADDRESS_NAME',
@@ -196,9 +208,9 @@ function checkMixedKinds(addresses: readonly Located<string>[]): SourceFinding[]
   });
 }
 
-function duplicates(addresses: readonly Located<string>[]): SourceFinding[] {
+function duplicates(addresses: readonly Located<string>[]): ClusterYamlFinding[] {
   const seen = new Map<string, Span>();
-  return addresses.flatMap(({ value, at }): SourceFinding[] => {
+  return addresses.flatMap(({ value, at }): ClusterYamlFinding[] => {
     const first = seen.get(value.toLowerCase());
     if (first === undefined) {
       seen.set(value.toLowerCase(), at);
@@ -216,7 +228,7 @@ function duplicates(addresses: readonly Located<string>[]): SourceFinding[] {
   });
 }
 
-function loopbackAmongOthers(addresses: readonly Located<string>[]): SourceFinding[] {
+function loopbackAmongOthers(addresses: readonly Located<string>[]): ClusterYamlFinding[] {
   const valid = addresses.filter(({ value }) => isIpv4(value));
   const loopback = valid.filter(({ value }) => isLoopback(value));
   if (loopback.length === 0 || loopback.length === valid.length) return [];
@@ -252,7 +264,7 @@ function expandNameRange(text: string): readonly string[] | undefined {
     { length: Number(to) - Number(from) + 1 },
     (_, index) => `${before}${String(Number(from) + index).padStart(from.length, '0')}${behind}`,
   );
-  return names.length > 1 && names.every(name => isNameAddress(name) && isHostName(name)) ? names : undefined;
+  return names.length > 1 && names.every(name => isHostNameRatherThanIp(name) && isHostName(name)) ? names : undefined;
 }
 
 /**
@@ -297,11 +309,11 @@ export function correctAddressTypo(text: string): { slip: string; address: strin
 }
 
 /** Refuses an address under a key such as `monitoring.host` that is not among the hosts. */
-export function checkIsAmongHosts(
+export function checkAddressIsListedInHosts(
   { value, at }: Located<string>,
-  { hosts, shared_data }: ClusterDraft,
-  { code, key }: Pick<SourceFinding, 'code'> & { readonly key: string },
-): SourceFinding[] {
+  { hosts, shared_data }: UnvalidatedCluster,
+  { code, key }: Pick<ClusterYamlFinding, 'code'> & { readonly key: string },
+): ClusterYamlFinding[] {
   if (!allAddressesValid(hosts) || hosts.some(({ address }) => address?.value === value)) return [];
   const alone = `{ address: ${value}, fe: none, ${shared_data === undefined ? 'be' : 'cn'}: none }`;
   const hint =

@@ -1,5 +1,5 @@
 import type { BackupSettings } from '../contract/cluster-json.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';
 import {
@@ -10,19 +10,19 @@ import {
   hasS3Keys,
   NO_REGION_OR_ENDPOINT,
 } from './bucket.ts';
-import type { ClusterDraft } from './draft.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 
-export function backupSettingsOf({ backup }: ClusterDraft): BackupSettings | null {
+export function backupSettingsOf({ backup }: UnvalidatedCluster): BackupSettings | null {
   if (backup === undefined) return null;
   const { location, databases, ...others } = applyDefaults(topLevelSchemas.backup, backup);
   const names = [...new Set(databases.filter(name => name !== null))];
   return { location: location ?? '', ...others, ...(names.length > 0 && { databases: names }) };
 }
 
-export function checkBackupSettings({ backup }: ClusterDraft): SourceFinding[] {
+export function checkBackupSettings({ backup }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (backup?.location === undefined) return [];
   const { at, value } = backup.location;
-  const refuse = (message: string, hint: string): SourceFinding[] => [{ code: 'E_BACKUP', at, message, hint }];
+  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [{ code: 'E_BACKUP', at, message, hint }];
   if (!value.startsWith('s3://'))
     return refuse(
       'Backups go only into an S3 bucket, and not into a folder or another storage.',

@@ -1,10 +1,10 @@
 import { isIpv4 } from '../contract/address.ts';
-import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
 import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
 import type { Located } from '../source/span.ts';
-import { isSurelySecret, secretInGitFinding, suggestEnvName } from './secret-detection.ts';
+import { isSurelySecret, plaintextSecretFinding, suggestEnvName } from './secret-detection.ts';
 import { checkSecretReferences } from './secret-variables.ts';
 import { volumePropertyName } from './storage-conf.ts';
 
@@ -33,11 +33,11 @@ export const NO_REGION_OR_ENDPOINT = [
  * Checks the location, properties and secrets of a bucket under `shared_data` or `backup`.
  * @param owner names the bucket at the start of messages, such as `A storage volume`
  */
-export const checkBucketSettings = (bucket: BucketLines, owner: string): SourceFinding[] => [
+export const checkBucketSettings = (bucket: BucketLines, owner: string): ClusterYamlFinding[] => [
   ...bucket.properties
     .filter(isSurelySecret)
     .map(({ name, key }) =>
-      secretInGitFinding(name, key, `Write \`secrets: { ${name}: ${suggestEnvName(name)} }\` instead.`),
+      plaintextSecretFinding(name, key, `Write \`secrets: { ${name}: ${suggestEnvName(name)} }\` instead.`),
     ),
   ...checkBucketAddress(bucket),
   ...checkPropertyNames(bucket, owner),
@@ -45,10 +45,10 @@ export const checkBucketSettings = (bucket: BucketLines, owner: string): SourceF
 ];
 
 /** Reports misspelt properties now. An FE would refuse them only after the cluster is already running. */
-const checkPropertyNames = (bucket: BucketLines, owner: string): SourceFinding[] =>
-  [...bucket.properties, ...bucket.secrets].flatMap(({ name, key }): SourceFinding[] => {
+const checkPropertyNames = (bucket: BucketLines, owner: string): ClusterYamlFinding[] =>
+  [...bucket.properties, ...bucket.secrets].flatMap(({ name, key }): ClusterYamlFinding[] => {
     const meant = S3_VOLUME_PROPERTIES.includes(name) ? undefined : propertyLike(name);
-    const refuse = (hint: string): SourceFinding[] => [
+    const refuse = (hint: string): ClusterYamlFinding[] => [
       { code: 'E_UNKNOWN_KEY', at: key, message: `${owner} has no property \`${name}\`.`, hint },
     ];
     if (/^(aws[._]s3[._])?(bucket(_name)?|path)$/.test(name))
@@ -76,7 +76,7 @@ interface Addressed {
   readonly properties: ConfLines;
 }
 
-function checkBucketAddress({ location, properties }: Addressed): SourceFinding[] {
+function checkBucketAddress({ location, properties }: Addressed): ClusterYamlFinding[] {
   const [, bucket] = /^s3:\/\/([^/]*)/.exec(location?.value ?? '') ?? [];
   const endpoint = urlOf(confLinesAsRecord(properties)['aws.s3.endpoint'] ?? '');
   return [
@@ -97,8 +97,10 @@ export const hasDotOrEmptyPathSegment = (location: string): boolean =>
 
 export const BAD_PATH_SEGMENT_MESSAGE = 'The location has a folder that is `.`, `..` or without a name.';
 
-const formatError = ({ at }: Pick<SourceFinding, 'at'>, reason: MessageAndHint | undefined): SourceFinding[] =>
-  reason === undefined ? [] : [{ code: 'E_FORMAT', at, ...reason }];
+const formatError = (
+  { at }: Pick<ClusterYamlFinding, 'at'>,
+  reason: MessageAndHint | undefined,
+): ClusterYamlFinding[] => (reason === undefined ? [] : [{ code: 'E_FORMAT', at, ...reason }]);
 
 const LOGIN_IN_URL_HINT = 'Write it without the login, and name the variables with the keys under `secrets`.';
 
@@ -116,10 +118,10 @@ function checkLocation(
   location: Located<string>,
   bucket: string | undefined,
   endpoint: URL | undefined,
-): SourceFinding[] {
+): ClusterYamlFinding[] {
   // Do not parse this as a URL: an S3 secret key may contain a slash.
   if (/^\w+:\/\/[^/:@[]*:(?!\d+\/)[^@]*@/.test(location.value))
-    return [secretInGitFinding('location', location.at, LOGIN_IN_URL_HINT)];
+    return [plaintextSecretFinding('location', location.at, LOGIN_IN_URL_HINT)];
   if (/^\w+:\/\/.*\s/.test(location.value))
     return formatError(location, { message: 'The location has a blank.', hint: 'Choose a name without blanks.' });
   if (bucket === undefined) return [];
@@ -134,9 +136,9 @@ function checkLocation(
   });
 }
 
-function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefined): SourceFinding[] {
+function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefined): ClusterYamlFinding[] {
   const text = confValueText(value);
-  if (/^(\w+:\/\/)?[^/:@]*:(?!\/\/)[^@]*@/.test(text)) return [secretInGitFinding(name, key, LOGIN_IN_URL_HINT)];
+  if (/^(\w+:\/\/)?[^/:@]*:(?!\/\/)[^@]*@/.test(text)) return [plaintextSecretFinding(name, key, LOGIN_IN_URL_HINT)];
   const url = urlOf(text);
   const hint = 'Write the server alone, such as `http://minio.internal:9000`.';
   // A URL parser skips some blanks, and reads `http:/minio` as a server named `http`.

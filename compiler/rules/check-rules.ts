@@ -1,4 +1,4 @@
-import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { checkHostAddresses } from './addresses.ts';
 import { checkBackupSettings } from './backup.ts';
 import { checkConf } from './conf.ts';
@@ -7,7 +7,7 @@ import { checkConfPaths, checkJavaPaths } from './conf-paths.ts';
 import { checkConfValues } from './conf-values.ts';
 import { checkContainerFiles } from './container-files.ts';
 import { checkContainerLimits, checkExtraHosts } from './container-options.ts';
-import type { ClusterDraft } from './draft.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 import { checkEnvironment } from './environment.ts';
 import { checkFolders } from './folders.ts';
 import { checkImages } from './images.ts';
@@ -26,7 +26,7 @@ import { checkFollowers, checkMasterHost, checkReplication, checkServices } from
 import { checkValueCharacters } from './value-characters.ts';
 import { checkVersion } from './version.ts';
 
-const rules: readonly ((draft: ClusterDraft) => SourceFinding[])[] = [
+const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = [
   checkHostAddresses,
   checkBracketedIpv6,
   checkIpv6,
@@ -67,7 +67,10 @@ const rules: readonly ((draft: ClusterDraft) => SourceFinding[])[] = [
  * place, a rule wins over `checkValueCharacters`, and both win over the schema.
  * @param schemaFindings the findings of the schema for the same file
  */
-export function checkRules(draft: ClusterDraft, schemaFindings: readonly SourceFinding[]): SourceFinding[] {
+export function checkRules(
+  draft: UnvalidatedCluster,
+  schemaFindings: readonly ClusterYamlFinding[],
+): ClusterYamlFinding[] {
   const all = rules.flatMap(rule => rule(draft));
   const byRules = uniqueBy(all, one => `${one.code} ${placeKey(one)}`);
   const byCharacters = withoutReportedPlaces(checkValueCharacters(draft), byRules);
@@ -76,9 +79,12 @@ export function checkRules(draft: ClusterDraft, schemaFindings: readonly SourceF
 }
 
 /** Returns the findings at places to which no error of `known` points. */
-function withoutReportedPlaces(findings: readonly SourceFinding[], known: readonly SourceFinding[]): SourceFinding[] {
+function withoutReportedPlaces(
+  findings: readonly ClusterYamlFinding[],
+  known: readonly ClusterYamlFinding[],
+): ClusterYamlFinding[] {
   const places = new Set(known.filter(({ code }) => code.startsWith('E_')).map(placeKey));
   return findings.filter(finding => !places.has(placeKey(finding)));
 }
 
-const placeKey = ({ at }: SourceFinding): string => `${at.start}-${at.end}`;
+const placeKey = ({ at }: ClusterYamlFinding): string => `${at.start}-${at.end}`;

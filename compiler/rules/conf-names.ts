@@ -1,4 +1,4 @@
-import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { isAtLeast, seriesOf } from '../releases/compare.ts';
 import {
@@ -10,12 +10,12 @@ import {
 } from '../releases/known-settings.ts';
 import { IRREVERSIBLE_SETTINGS } from '../releases/release-table.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
-import { confKeyRefusal, isCompilerOwnedKey } from './conf.ts';
-import type { ClusterDraft } from './draft.ts';
+import { isCompilerOwnedKey, whyConfKeyIsForbidden } from './conf.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 import { isStorageKey } from './storage-conf.ts';
 
 /** Warns of lines that belong elsewhere or are misspelt: StarRocks ignores every key that it does not know. */
-export const checkConfNames = ({ hosts, variables }: ClusterDraft): SourceFinding[] => [
+export const checkConfNames = ({ hosts, variables }: UnvalidatedCluster): ClusterYamlFinding[] => [
   ...variables.flatMap(checkVariable),
   ...checkKeyNames(distinctLines(hosts.flatMap(({ fe_conf }) => fe_conf)), 'fe_conf'),
   ...checkKeyNames(distinctLines(hosts.flatMap(({ be_conf }) => be_conf)), 'be_conf'),
@@ -26,8 +26,8 @@ export const checkConfNames = ({ hosts, variables }: ClusterDraft): SourceFindin
  */
 const distinctLines = (lines: ConfLines): ConfLines => uniqueBy(lines, line => line.key.start);
 
-const checkKeyNames = (lines: ConfLines, file: ConfFile): SourceFinding[] =>
-  lines.flatMap(({ name, key }): SourceFinding[] => {
+const checkKeyNames = (lines: ConfLines, file: ConfFile): ClusterYamlFinding[] =>
+  lines.flatMap(({ name, key }): ClusterYamlFinding[] => {
     if (!/^[a-z]/.test(name) || isCompilerOwnedKey(name) || knownConfKeys[file].has(name)) return [];
     const hint = hintForUnknownKey(name, file);
     const message = `StarRocks ignores \`${name}\`: ${file.replace('_', '.')} has no such key.`;
@@ -45,7 +45,9 @@ function hintForUnknownKey(name: string, file: ConfFile): string | undefined {
   const other = file === 'fe_conf' ? 'be_conf' : 'fe_conf';
   if (knownConfKeys[other].has(name)) return `Write it under \`${other}\`.`;
   const near = nearestName(name, knownConfKeys[file]);
-  return near === undefined ? undefined : `Did you mean \`${near}\`? ${confKeyRefusal(near, file)?.hint ?? ''}`.trim();
+  return near === undefined
+    ? undefined
+    : `Did you mean \`${near}\`? ${whyConfKeyIsForbidden(near, file)?.hint ?? ''}`.trim();
 }
 
 const nearestName = (name: string, names: ReadonlySet<string>): string | undefined =>
@@ -55,7 +57,7 @@ const nearestName = (name: string, names: ReadonlySet<string>): string | undefin
  * Checks the name of a global variable. An unknown name that resembles no known one passes: a newer release may have
  * it, and the deploy asks StarRocks.
  */
-function checkVariable({ name, key: at }: ConfLine): SourceFinding[] {
+function checkVariable({ name, key: at }: ConfLine): ClusterYamlFinding[] {
   if (NON_GLOBAL_VARIABLES.has(name))
     return [{ code: 'E_VALUE', at, message: `\`SET GLOBAL\` cannot change \`${name}\`.`, hint: 'Delete the line.' }];
   if (knownSqlVariables.has(name)) return [];
@@ -69,10 +71,13 @@ function checkVariable({ name, key: at }: ConfLine): SourceFinding[] {
 }
 
 /** Warns of settings with which BEs write data that older releases cannot read. */
-export const checkIrreversibleSettings = ({ hosts, starrocks: { version } }: ClusterDraft): SourceFinding[] =>
+export const checkIrreversibleSettings = ({
+  hosts,
+  starrocks: { version },
+}: UnvalidatedCluster): ClusterYamlFinding[] =>
   hosts
     .flatMap(({ be_conf }) => be_conf)
-    .flatMap(({ name, key, value }): SourceFinding[] => {
+    .flatMap(({ name, key, value }): ClusterYamlFinding[] => {
       const found = IRREVERSIBLE_SETTINGS.find(one => one.name === name);
       if (found === undefined || confValueText(value) !== found.value || !isAtLeast(version?.value ?? '', found.since))
         return [];

@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import { isFeDefault } from '../releases/fe-default.ts';
@@ -6,12 +6,12 @@ import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
 import { containerConfFolder, containerFiles, isAllowedFileMount } from './container-files.ts';
-import { type ClusterDraft, checkEachHost } from './draft.ts';
+import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
 
 type Kind = 'fe' | 'be';
 
 /** Refuses paths that a container does not have. StarRocks would not start, or write into the container's own disk. */
-export const checkConfPaths = (draft: ClusterDraft): SourceFinding[] =>
+export const checkConfPaths = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_conf, fe_files, be_conf, be_files }) => [
     // Skip lines that repeat the FE's default: the FE behaves the same without them.
     ...checkLines(
@@ -26,9 +26,9 @@ export const checkConfPaths = (draft: ClusterDraft): SourceFinding[] =>
   ]);
 
 /** Warns of files that JVM options name and that a container does not have. A JVM may start and work without them. */
-export const checkJavaPaths = (draft: ClusterDraft): SourceFinding[] =>
+export const checkJavaPaths = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, host =>
-    (['fe', 'be'] as const).flatMap((kind): SourceFinding[] => {
+    (['fe', 'be'] as const).flatMap((kind): ClusterYamlFinding[] => {
       const written = host[`${kind}_java_options`];
       if (written === undefined || (kind === 'fe' ? host.fe === null : host.be.length === 0)) return [];
       const isThere = containerPathTest(host[`${kind}_files`], kind);
@@ -57,9 +57,9 @@ function containerPathTest(files: ConfLines, kind: Kind): (path: string) => bool
     mounted.some(one => path === one || path.startsWith(`${one}/`));
 }
 
-function checkLines(lines: ConfLines, files: ConfLines, kind: Kind): SourceFinding[] {
+function checkLines(lines: ConfLines, files: ConfLines, kind: Kind): ClusterYamlFinding[] {
   const isThere = containerPathTest(files, kind);
-  return lines.flatMap(({ name, value }): SourceFinding[] => {
+  return lines.flatMap(({ name, value }): ClusterYamlFinding[] => {
     const written = textValue(value);
     // `checkConf` already refuses a value that is too long.
     if (written === undefined || written.value.length > MAX_CONF_VALUE_LENGTH) return [];

@@ -1,26 +1,26 @@
-import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { normalizeValueOfKind, parseBooleanWord, parseDurationMs } from '../forms/value-kinds.ts';
 import { type ConfValueKind, confValueKind, maxConfInteger } from '../releases/known-settings.ts';
 import type { ConfMappingKind } from '../schema/keys.ts';
 import { type ConfLines, confValueText } from '../schema/settings.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
-import type { ClusterDraft } from './draft.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 import { parseSize } from './size.ts';
 
 /** The result of checking a conf value. Both fields are absent if StarRocks reads the value as intended. */
-export interface ConfValueReading {
+export interface ConfValueCheckResult {
   /** The text to write instead, so that StarRocks reads the intended value. */
   readonly clean?: string;
   readonly wrong?: MessageAndHint;
 }
 
 /** Refuses values that StarRocks reads in another way than people, or with which a node does not start. */
-export const checkConfValues = ({ hosts, shared_data, backup }: ClusterDraft): SourceFinding[] => [
+export const checkConfValues = ({ hosts, shared_data, backup }: UnvalidatedCluster): ClusterYamlFinding[] => [
   ...hosts.flatMap(({ fe_conf, be_conf }) => [...check(fe_conf, 'fe_conf'), ...check(be_conf, 'be_conf')]),
   ...[shared_data, backup].flatMap(bucket => check(bucket?.properties ?? [], 'volume')),
 ];
 
-const check = (lines: ConfLines, reader: ConfMappingKind): SourceFinding[] =>
+const check = (lines: ConfLines, reader: ConfMappingKind): ClusterYamlFinding[] =>
   lines.flatMap(({ name, value }) => {
     const { wrong } = readConfValue(name, confValueText(value), reader);
     return wrong === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...wrong }];
@@ -33,7 +33,7 @@ const CHECKED_BY_OTHER_RULES = /(_port|log_roll_(num|size_mb))$/;
  * Checks whether StarRocks reads a conf value as the user meant it.
  * @param name the key, which determines the kind of value
  */
-export function readConfValue(name: string, text: string, reader: ConfMappingKind): ConfValueReading {
+export function readConfValue(name: string, text: string, reader: ConfMappingKind): ConfValueCheckResult {
   // `checkConf` already refuses a value that is too long.
   if (text === '' || text.length > MAX_CONF_VALUE_LENGTH || text.includes('${') || isCompilerOwnedKey(name)) return {};
   const kind = kindOf(name, reader);
@@ -70,7 +70,7 @@ function kindOf(name: string, reader: ConfMappingKind): ConfValueKind | undefine
  * (ConfigBase.java, configbase.cpp).
  * @param isKnown true if the key is known to be boolean; for other keys, `1` may be a number
  */
-function readBoolean(name: string, text: string, reader: ConfMappingKind, isKnown: boolean): ConfValueReading {
+function readBoolean(name: string, text: string, reader: ConfMappingKind, isKnown: boolean): ConfValueCheckResult {
   const known = isKnown ? normalizeValueOfKind('truth', text) : undefined;
   const meant = known === undefined ? parseBooleanWord(text) : known === 'true';
   const isRead = reader === 'be_conf' ? /^(true|false|1|0)$/i.test(text) : /^true$/i.test(text) || meant === false;

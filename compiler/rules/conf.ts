@@ -1,4 +1,4 @@
-import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { normalizeValueOfKind, parseBooleanWord } from '../forms/value-kinds.ts';
 import { bePortNames, fePortNames } from '../ports/names.ts';
@@ -7,11 +7,11 @@ import { type ConfFile, STRICT_BOOLEAN_KEYS } from '../releases/known-settings.t
 import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
 import type { YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
-import { asksForSharedData, type ClusterDraft, type DraftHost } from './draft.ts';
+import { setsSharedDataRunMode, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
 import { isReservedEnvName } from './environment.ts';
 import { hintForJavaOptsLine } from './java-options.ts';
 import { checkPlaintextConfSecrets, confSecrets } from './secret-detection.ts';
-import { checkStorageSecrets, isStorageKey, sharedDataHint } from './storage-conf.ts';
+import { checkStorageSecrets, hintToMigrateToSharedData, isStorageKey } from './storage-conf.ts';
 
 /** Keys that the compiler writes itself, each with the hint for the user. */
 const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(
@@ -49,14 +49,16 @@ const inContainer = /^(\$\{STARROCKS_HOME\}|\/opt\/starrocks\/)/;
  * Paths that the compiler writes itself, but that 0.1.0 let users set. A line with exactly this value is harmless, so
  * it is still accepted.
  */
-export const COMPILER_CONF_PATHS: Readonly<Record<string, string>> = {
+export const COMPILER_MANAGED_CONF_PATHS: Readonly<Record<string, string>> = {
   spill_local_storage_dir: '/opt/starrocks/be/storage/spill',
   plugin_dir: '/opt/starrocks/fe/plugins',
   profile_log_dir: '/opt/starrocks/fe/log',
 };
 
 const repeatsCompilerPath = (name: string, value: YamlNode): boolean =>
-  value.kind === 'scalar' && Object.hasOwn(COMPILER_CONF_PATHS, name) && COMPILER_CONF_PATHS[name] === value.value;
+  value.kind === 'scalar' &&
+  Object.hasOwn(COMPILER_MANAGED_CONF_PATHS, name) &&
+  COMPILER_MANAGED_CONF_PATHS[name] === value.value;
 
 /** Tells whether the compiler writes this key of a conf file itself. */
 export const isCompilerOwnedKey = (key: string): boolean => COMPILER_OWNED_KEYS.has(key);
@@ -121,7 +123,7 @@ const confKey = /^[a-z][a-z0-9_]*$/;
 export const MAX_CONF_VALUE_LENGTH = 1024;
 const confValue = new RegExp(`^[ -~]{1,${MAX_CONF_VALUE_LENGTH}}$`);
 
-export function checkConf({ hosts, shared_data, starrocks: { version } }: ClusterDraft): SourceFinding[] {
+export function checkConf({ hosts, shared_data, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
   const release = version?.value ?? '';
   return hosts.flatMap(host => {
     const fe: Context = { file: 'fe_conf', release, host, isShared: shared_data !== undefined };
@@ -143,7 +145,7 @@ export function checkConf({ hosts, shared_data, starrocks: { version } }: Cluste
 interface Context {
   readonly file: ConfFile;
   readonly release: string;
-  readonly host: DraftHost;
+  readonly host: UnvalidatedHost;
   /** True if the file has `shared_data`. */
   readonly isShared: boolean;
 }
@@ -163,22 +165,24 @@ const withPlainFalse = (line: ConfLine): ConfLine =>
     ? { ...line, value: { kind: 'scalar', at: line.value.at, value: false, source: 'false' } }
     : line;
 
-function checkLines(lines: ConfLines, context: Context): SourceFinding[] {
+function checkLines(lines: ConfLines, context: Context): ClusterYamlFinding[] {
   const { file, release } = context;
-  return lines.flatMap(({ name, key, value }): SourceFinding[] => {
+  return lines.flatMap(({ name, key, value }): ClusterYamlFinding[] => {
     if (repeatsCompilerPath(name, value)) return [];
     const written = value.kind === 'scalar' ? String(value.value) : '';
     const reason =
-      refuseContainerPath(name, written, file) ?? confKeyRefusal(name, file) ?? refuseLockOut(name, written, lines);
+      refuseContainerPath(name, written, file) ??
+      whyConfKeyIsForbidden(name, file) ??
+      refuseLockOut(name, written, lines);
     if (reason === undefined) return [...checkValue(name, value, file), ...warnOfRetiredKey(name, key, file, release)];
     // Give no advice about the value's form, because the whole line must be removed.
     return [{ code: 'E_CONF_KEY', at: key, ...reason, hint: hintByValue(name, written, context) ?? reason.hint }];
   });
 }
 
-function checkValue(name: string, value: YamlNode, file: ConfFile): SourceFinding[] {
+function checkValue(name: string, value: YamlNode, file: ConfFile): ClusterYamlFinding[] {
   if (value.kind !== 'scalar' || typeof value.value !== 'string') return [];
-  const refuse = (code: SourceFinding['code'], message: string, hint: string): SourceFinding[] => [
+  const refuse = (code: ClusterYamlFinding['code'], message: string, hint: string): ClusterYamlFinding[] => [
     { code, at: value.at, message, hint },
   ];
   const [variable] = /\$\{(?!STARROCKS_HOME\})[^}]*\}/.exec(value.value) ?? [];
@@ -200,9 +204,9 @@ function checkValue(name: string, value: YamlNode, file: ConfFile): SourceFindin
 /** Returns the hint for a refused key whose value decides what to write instead. */
 function hintByValue(name: string, written: string, { file, release, host, isShared }: Context): string | undefined {
   const kind = kindOf(file);
-  if (name === 'run_mode' && file === 'fe_conf' && !isShared && asksForSharedData(host.fe_conf))
-    return `${sharedDataHint(host)} That replaces this line, and those about the storage.`;
-  if (name === 'storage_root_path' && (isShared || asksForSharedData(host.fe_conf)))
+  if (name === 'run_mode' && file === 'fe_conf' && !isShared && setsSharedDataRunMode(host.fe_conf))
+    return `${hintToMigrateToSharedData(host)} That replaces this line, and those about the storage.`;
+  if (name === 'storage_root_path' && (isShared || setsSharedDataRunMode(host.fe_conf)))
     return 'Compute nodes keep only a cache: write its folders as `cn.cache`.';
   if (name === 'LOG_DIR' && /^\/[\w./-]+$/.test(written))
     return `Write the folder on the machine as \`folders.${kind}_log\`.`;
@@ -239,7 +243,7 @@ function refuseLockOut(name: string, written: string, lines: ConfLines): Message
   return speaksTls ? undefined : locksOut.get(name);
 }
 
-function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: string): SourceFinding[] {
+function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: string): ClusterYamlFinding[] {
   const key = Object.hasOwn(RETIRED_KEYS[file], name) ? RETIRED_KEYS[file][name] : undefined;
   if (key === undefined || !isAtLeast(release, `${key.since}.0`)) return [];
   return [
@@ -255,7 +259,7 @@ function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: strin
 export const isPlainConfValue = (value: string): boolean =>
   confValue.test(value) && value === value.trim() && !/^[#!]/.test(value);
 
-export function confKeyRefusal(name: string, file: string): MessageAndHint | undefined {
+export function whyConfKeyIsForbidden(name: string, file: string): MessageAndHint | undefined {
   const hint = isJavaLine(name)
     ? `Write the heap of an FE as \`resources.fe_heap\`, and other options as \`${kindOf(file)}_java_options\`.`
     : COMPILER_OWNED_KEYS.get(name);

@@ -1,11 +1,11 @@
-import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import type { ContainerFile } from '../model/cluster.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
-import { type ClusterDraft, checkEachHost } from './draft.ts';
-import { fileTextHasSecret, secretInGitFinding } from './secret-detection.ts';
+import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
+import { fileTextHasSecret, plaintextSecretFinding } from './secret-detection.ts';
 
 type Kind = 'fe' | 'be' | 'alertmanager';
 
@@ -30,7 +30,7 @@ export const containerFiles = (entries: ConfLines, kind: Kind): ContainerFile[] 
     return [{ target, source: `./files/${kind}/${path}`, text: written }];
   });
 
-export const checkContainerFiles = (draft: ClusterDraft): SourceFinding[] =>
+export const checkContainerFiles = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_files, be_files }) => [
     ...checkFileEntries(fe_files, 'fe'),
     ...checkFileEntries(be_files, 'be'),
@@ -44,15 +44,15 @@ export const isAllowedFileMount = (kind: Kind, target: string, source: string): 
   reasonAgainst(target, kind) === undefined && isPath(source) && wrongContent(source, target) === undefined;
 
 /** Refuses names and values that cannot become a file of the container, and warns of secrets. */
-export const checkFileEntries = (entries: ConfLines, kind: Kind): SourceFinding[] =>
-  entries.flatMap(({ name, key, value }): SourceFinding[] => {
+export const checkFileEntries = (entries: ConfLines, kind: Kind): ClusterYamlFinding[] =>
+  entries.flatMap(({ name, key, value }): ClusterYamlFinding[] => {
     const refused = reasonAgainst(name, kind) ?? misspeltFileName(name, kind, entries);
     if (refused !== undefined) return [{ code: 'E_FILE_PLACE', at: key, ...refused }];
     const written = textValue(value);
     const wrong = written === undefined ? undefined : wrongContent(written.value, name);
     if (wrong !== undefined) return [{ code: 'E_FILE_CONTENT', at: value.at, ...wrong }];
     return written !== undefined && kind !== 'alertmanager' && fileTextHasSecret(written.value)
-      ? [secretInGitFinding(name, key)]
+      ? [plaintextSecretFinding(name, key)]
       : [];
   });
 

@@ -1,16 +1,16 @@
 import { isHostName, isIpv4, shortIpv6 } from '../contract/address.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { confValueText } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
 import { correctAddressTypo } from './addresses.ts';
-import { type ClusterDraft, checkEachHost, type DraftHost } from './draft.ts';
+import { checkEachHost, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
 
 /**
  * Refuses CPU sets, users and limits that are well-formed, but with which the container or its node would not start.
  */
-export const checkContainerLimits = (draft: ClusterDraft): SourceFinding[] =>
+export const checkContainerLimits = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, host => [
     ...checkCpuOrNodeSet(host.resources.memory_nodes, NUMA_NODES),
     ...host.be.flatMap(({ cpuset, memory_nodes }) => [
@@ -25,9 +25,11 @@ export const checkContainerLimits = (draft: ClusterDraft): SourceFinding[] =>
 const CPUS = { name: 'CPU', count: 8192 };
 const NUMA_NODES = { name: 'NUMA node', count: 1024 };
 
-function checkCpuOrNodeSet(set: Located<string> | undefined, { name, count }: typeof CPUS): SourceFinding[] {
+function checkCpuOrNodeSet(set: Located<string> | undefined, { name, count }: typeof CPUS): ClusterYamlFinding[] {
   if (set === undefined || !new RegExp(schemaDefinitions.cpuset.pattern).test(set.value)) return [];
-  const refuse = (message: string, hint: string): SourceFinding[] => [{ code: 'E_RANGE', at: set.at, message, hint }];
+  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
+    { code: 'E_RANGE', at: set.at, message, hint },
+  ];
   for (const range of set.value.split(',')) {
     const [from = 0, to = from] = range.split('-').map(Number);
     if (Math.max(from, to) >= count)
@@ -46,7 +48,7 @@ const LARGEST_ID = 2 ** 32 - 2;
 /** Matches an owner that has a name instead of a number: `deploy`, `deploy:staff` or `1000:staff`. */
 const OWNER_BY_NAME = /^(?=(.*:)?[a-z_])\w[\w.-]*(:\w[\w.-]*)?$/i;
 
-function checkOwner(owner: Located<string> | undefined): SourceFinding[] {
+function checkOwner(owner: Located<string> | undefined): ClusterYamlFinding[] {
   if (owner === undefined) return [];
   const [user = '', group] = owner.value.split(':');
   if (/^(root|0)(:(root|0))?$/.test(owner.value)) {
@@ -72,12 +74,12 @@ function checkOwner(owner: Located<string> | undefined): SourceFinding[] {
  */
 const MIN_OPEN_FILES = { key: 'min_file_descriptor_number', byDefault: 60_000 };
 
-function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: DraftHost): SourceFinding[] {
+function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: UnvalidatedHost): ClusterYamlFinding[] {
   const { key, byDefault } = MIN_OPEN_FILES;
   // Skip the check if `be_secrets` sets the minimum, because its value is then known only at deploy time.
   if (be_secrets.some(({ name }) => name === key)) return [];
   const limit = nofile?.value ?? schemaDefinitions.ulimits.properties.nofile.default;
-  return be.flatMap(({ conf }): SourceFinding[] => {
+  return be.flatMap(({ conf }): ClusterYamlFinding[] => {
     const line = conf.find(({ name }) => name === key);
     const least = line === undefined ? byDefault : Number(confValueText(line.value));
     const at = (nofile ?? line?.value)?.at;
@@ -91,11 +93,11 @@ function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: DraftHost): Sou
 const isIp = (written: string): boolean => isIpv4(written) || shortIpv6(written) !== undefined;
 
 /** Checks the lines that the containers get in /etc/hosts. */
-export const checkExtraHosts = (draft: ClusterDraft): SourceFinding[] =>
+export const checkExtraHosts = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ extra_hosts }) =>
-    extra_hosts.flatMap(({ name, key, value }): SourceFinding[] => {
+    extra_hosts.flatMap(({ name, key, value }): ClusterYamlFinding[] => {
       const address = textValue(value)?.value ?? '';
-      const refuse = (at: SourceFinding['at'], message: string, hint: string): SourceFinding[] => [
+      const refuse = (at: ClusterYamlFinding['at'], message: string, hint: string): ClusterYamlFinding[] => [
         { code: 'E_EXTRA_HOSTS', at, message, hint },
       ];
       if (isIp(name) && address !== '')

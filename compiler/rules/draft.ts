@@ -1,5 +1,5 @@
 import type { BeIndex, FeRole } from '../contract/cluster-json.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import {
   BE_SCHEMA,
   CLUSTER_SCHEMA,
@@ -14,9 +14,9 @@ import {
   confLinesOf,
   confValueText,
   highestPriorityYamlNode,
-  type LocatedValues,
   mergeMappings,
   readSettings,
+  type ValuesWithSourceSpans,
   type YamlNodesByPriority,
 } from '../schema/settings.ts';
 import { booleanValue, childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
@@ -26,31 +26,31 @@ import { FILE_START, type Located, type Span } from '../source/span.ts';
  * cluster.yaml as the rules read it: with the defaults merged into each host, and with the place of every value. A
  * value of the wrong type is undefined, so that the rules can also check a file in which the schema finds errors.
  */
-export interface ClusterDraft extends LocatedValues<typeof CLUSTER_SCHEMA> {
+export interface UnvalidatedCluster extends ValuesWithSourceSpans<typeof CLUSTER_SCHEMA> {
   readonly root: YamlNode;
   readonly password: YamlNode | undefined;
   /** The number of replicas. If the file does not set it, this is the default, and messages point to `hosts`. */
   readonly default_replication_num: Located<number>;
   /** The `shared_data` section; undefined if BEs hold the data. */
-  readonly shared_data: LocatedValues<typeof topLevelSchemas.shared_data> | undefined;
+  readonly shared_data: ValuesWithSourceSpans<typeof topLevelSchemas.shared_data> | undefined;
   /**
    * True if the user wants a shared-data cluster: the file has `shared_data`, or just `run_mode: shared_data` in
    * `fe_conf`. The latter does not compile, but the other hints for that file must still fit object storage.
    */
   readonly isShared: boolean;
   /** The `backup` section; undefined if cluster.yaml has none. */
-  readonly backup: LocatedValues<typeof topLevelSchemas.backup> | undefined;
+  readonly backup: ValuesWithSourceSpans<typeof topLevelSchemas.backup> | undefined;
   /** The `monitoring` section; undefined if the deploy runs no Prometheus. */
-  readonly monitoring: LocatedValues<typeof topLevelSchemas.monitoring> | undefined;
+  readonly monitoring: ValuesWithSourceSpans<typeof topLevelSchemas.monitoring> | undefined;
   /** The `clients` section; undefined if the deploy runs no HAProxy. */
-  readonly clients: LocatedValues<typeof topLevelSchemas.clients> | undefined;
-  readonly fe_ports: LocatedValues<typeof FE_PORTS_SCHEMA>;
+  readonly clients: ValuesWithSourceSpans<typeof topLevelSchemas.clients> | undefined;
+  readonly fe_ports: ValuesWithSourceSpans<typeof FE_PORTS_SCHEMA>;
   /** The place of the key `hosts`. */
   readonly hostsKey: Span;
-  readonly hosts: readonly DraftHost[];
+  readonly hosts: readonly UnvalidatedHost[];
 }
 
-export interface DraftHost extends LocatedValues<typeof HOST_SCHEMA> {
+export interface UnvalidatedHost extends ValuesWithSourceSpans<typeof HOST_SCHEMA> {
   /** The place of the address, or of the entry if it has none. */
   readonly at: Span;
   readonly address: Located<string> | undefined;
@@ -63,27 +63,28 @@ export interface DraftHost extends LocatedValues<typeof HOST_SCHEMA> {
   /** The position in the file of the host's own `ports` key, which sets the ports of its first BE. */
   readonly ports: Span | undefined;
   /** The host's BEs, sorted by index, followed by its compute node if it has one. */
-  readonly be: readonly DraftBe[];
+  readonly be: readonly UnvalidatedBe[];
 }
 
 /** Begins a sentence about a host: `On 192.168.1.10, `. */
-export const hostMessagePrefix = ({ address }: DraftHost): string =>
+export const hostMessagePrefix = ({ address }: UnvalidatedHost): string =>
   address === undefined ? '' : `On ${address.value}, `;
 
 /** Returns the BEs of a host without its compute node, which `be` also lists. */
-export const besWithoutComputeNode = ({ be }: DraftHost): DraftBe[] => be.filter(({ index }) => index !== 'cn');
+export const storageBackendsOfHost = ({ be }: UnvalidatedHost): UnvalidatedBe[] =>
+  be.filter(({ index }) => index !== 'cn');
 
-export interface DraftBe extends Omit<LocatedValues<typeof BE_SCHEMA>, 'storage'> {
+export interface UnvalidatedBe extends Omit<ValuesWithSourceSpans<typeof BE_SCHEMA>, 'storage'> {
   readonly index: BeIndex;
   readonly at: Span;
-  readonly ports: LocatedValues<typeof schemaDefinitions.ports>;
+  readonly ports: ValuesWithSourceSpans<typeof schemaDefinitions.ports>;
   /** The be.conf settings of this BE, merged from its own `be_conf`, the host's, and that of `defaults`. */
   readonly conf: ConfLines;
   /** The BE's data folders; empty if it uses the default folder. */
   readonly storage: readonly DraftFolder[];
 }
 
-interface DraftFolder extends Partial<LocatedValues<typeof schemaDefinitions.storage>[number]> {
+interface DraftFolder extends Partial<ValuesWithSourceSpans<typeof schemaDefinitions.storage>[number]> {
   readonly path: Located<string>;
 }
 
@@ -91,7 +92,7 @@ interface DraftFolder extends Partial<LocatedValues<typeof schemaDefinitions.sto
  * Reads the parsed cluster.yaml into the form that the validation rules check.
  * @param root the file after `renameLegacyKeys`, because only the present names of keys count
  */
-export function readClusterDraft(root: YamlNode): ClusterDraft {
+export function readUnvalidatedCluster(root: YamlNode): UnvalidatedCluster {
   const values = readSettings(CLUSTER_SCHEMA, [root]);
   const shared = childNode(root, 'shared_data');
   const backup = childNode(root, 'backup');
@@ -102,7 +103,7 @@ export function readClusterDraft(root: YamlNode): ClusterDraft {
     shared !== undefined ||
     [defaults, ...listItems(childNode(root, 'hosts'))].some(node => {
       const conf = childNode(node, 'fe_conf');
-      return conf !== undefined && asksForSharedData(confLinesOf([conf]));
+      return conf !== undefined && setsSharedDataRunMode(confLinesOf([conf]));
     });
   const hostsKey = (root.kind === 'map' ? root.entries.get('hosts')?.key : undefined) ?? FILE_START;
   return {
@@ -126,8 +127,8 @@ export function readClusterDraft(root: YamlNode): ClusterDraft {
 }
 
 /** Reads the hosts. Most entries are a bare address, so `defaults` is read only once for all of those. */
-function hostsOf(entries: readonly YamlNode[], defaults: YamlNode | undefined, isShared: boolean): DraftHost[] {
-  let plain: DraftHost | undefined;
+function hostsOf(entries: readonly YamlNode[], defaults: YamlNode | undefined, isShared: boolean): UnvalidatedHost[] {
+  let plain: UnvalidatedHost | undefined;
   return entries.map(entry => {
     const address = textValue(entry);
     if (address === undefined) return hostOf(entry, defaults, isShared);
@@ -140,7 +141,7 @@ function hostsOf(entries: readonly YamlNode[], defaults: YamlNode | undefined, i
  * Copies a host and gives the copy another address. Messages about default values point to the host's address in the
  * file, so those positions are updated too.
  */
-function withAddress(host: DraftHost, address: Located<string>): DraftHost {
+function withAddress(host: UnvalidatedHost, address: Located<string>): UnvalidatedHost {
   const { at } = address;
   const moved = <T extends { readonly at: Span }>(one: T): T => (one.at === host.at ? { ...one, at } : one);
   return { ...host, at, address, deploy_dir: moved(host.deploy_dir), be: host.be.map(moved) };
@@ -150,7 +151,7 @@ function withAddress(host: DraftHost, address: Located<string>): DraftHost {
  * Reads one entry of `hosts`, merged with `defaults`.
  * @param isShared true on object storage, where hosts get compute nodes instead of BEs
  */
-function hostOf(entry: YamlNode, defaults: YamlNode | undefined, isShared: boolean): DraftHost {
+function hostOf(entry: YamlNode, defaults: YamlNode | undefined, isShared: boolean): UnvalidatedHost {
   const described = entry.kind === 'map' ? [entry] : [];
   const own = readSettings(HOST_ONLY_SCHEMA, described);
   const values = readSettings(schemaDefinitions.defaults, [...described, defaults]);
@@ -179,7 +180,7 @@ function roleOf(value: string | undefined): FeRole | null {
   return value === 'observer' ? 'observer' : 'follower';
 }
 
-type Bes = Pick<DraftHost, 'be' | 'be_conf' | 'surplus'>;
+type Bes = Pick<UnvalidatedHost, 'be' | 'be_conf' | 'surplus'>;
 
 /**
  * Reads the BE instances of a host.
@@ -197,7 +198,7 @@ function instancesOf(
   const { count: described } = schemaDefinitions.be.properties;
   const written = readSettings(described, [childNode(all, 'count')]);
   const count = Math.min(Math.max(written?.value ?? own.length, 1), described.maximum);
-  const instances = Array.from({ length: count }, (_, index): DraftBe => {
+  const instances = Array.from({ length: count }, (_, index): UnvalidatedBe => {
     const instance = own[index];
     const { storage, ...values } = readSettings(BE_SCHEMA, [mergeMappings([instance, all])]);
     const lines = childNode(instance, 'be_conf');
@@ -228,7 +229,7 @@ function withComputeNode(
   // A mapping at the host is merged with the one in `defaults`.
   const all = mergeMappings(cn);
   const { cache, be_conf, mem_limit, ports } = readSettings(schemaDefinitions.cn, [all]);
-  const node: DraftBe = {
+  const node: UnvalidatedBe = {
     index: 'cn',
     at: chosen === undefined || chosen.at.start === chosen.at.end ? of.at : chosen.at,
     ports,
@@ -247,11 +248,11 @@ function withComputeNode(
  * @param check must pass or fail regardless of the address
  */
 export function checkEachHost(
-  { root, hosts }: ClusterDraft,
-  check: (host: DraftHost) => SourceFinding[],
-): SourceFinding[] {
+  { root, hosts }: UnvalidatedCluster,
+  check: (host: UnvalidatedHost) => ClusterYamlFinding[],
+): ClusterYamlFinding[] {
   const entries = listItems(childNode(root, 'hosts'));
-  const findings: SourceFinding[] = [];
+  const findings: ClusterYamlFinding[] = [];
   let defaultsPass = false;
   for (const [position, host] of hosts.entries()) {
     const hasOnlyDefaults = entries[position]?.kind === 'scalar';
@@ -266,5 +267,5 @@ export function checkEachHost(
 /**
  * Whether the conf lines set a `run_mode` other than `shared_nothing`. Any other value may be a misspelt `shared_data`.
  */
-export const asksForSharedData = (conf: ConfLines): boolean =>
+export const setsSharedDataRunMode = (conf: ConfLines): boolean =>
   conf.some(line => line.name === 'run_mode' && !/^shared.?nothing$/i.test(confValueText(line.value)));

@@ -1,6 +1,6 @@
-import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import type { ConfLines } from '../schema/settings.ts';
-import { type ClusterDraft, checkEachHost } from './draft.ts';
+import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
 import { checkPlaintextEnvSecrets, envSecrets } from './secret-detection.ts';
 
 /** The keys of cluster.yaml that hold environment variables. */
@@ -79,7 +79,7 @@ export const isReservedEnvName = (name: string): boolean => reasonAgainst(name, 
 /** Drops reserved variables: `fe_secrets` refuses them too, so no hint may suggest moving them there. */
 const withoutReserved = (variables: ConfLines): ConfLines => variables.filter(({ name }) => !isReservedEnvName(name));
 
-export const checkEnvironment = (draft: ClusterDraft): SourceFinding[] =>
+export const checkEnvironment = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_env, be_env, fe_secrets, be_secrets }) => [
     ...checkVariables(fe_env, 'fe_env'),
     ...checkPlaintextEnvSecrets(withoutReserved(fe_env), 'fe_secrets'),
@@ -89,8 +89,8 @@ export const checkEnvironment = (draft: ClusterDraft): SourceFinding[] =>
     ...checkVariables(envSecrets(be_secrets), 'be_secrets'),
   ]);
 
-const checkVariables = (variables: ConfLines, owner: Owner): SourceFinding[] =>
-  variables.flatMap(({ name, key }): SourceFinding[] => {
+const checkVariables = (variables: ConfLines, owner: Owner): ClusterYamlFinding[] =>
+  variables.flatMap(({ name, key }): ClusterYamlFinding[] => {
     const reason = reasonAgainst(name, owner);
     return reason === undefined ? [] : [{ code: 'E_ENVIRONMENT', at: key, ...reason }];
   });

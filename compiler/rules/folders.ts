@@ -1,14 +1,14 @@
-import { isNameAddress } from '../contract/address.ts';
+import { isHostNameRatherThanIp } from '../contract/address.ts';
 import type { BeIndex } from '../contract/cluster-json.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
-import { beFolderName, stateCopyFolderBesideData } from '../emit/service-folders.ts';
-import { beLabel } from '../ports/names.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { beFolderName, nodeStateBackupFolder } from '../emit/service-folders.ts';
+import { beDisplayName } from '../ports/names.ts';
 import type { Located, Span } from '../source/span.ts';
 import { isLoopback } from './addresses.ts';
-import { type ClusterDraft, checkEachHost, type DraftHost, hostMessagePrefix } from './draft.ts';
-import { parseLocatedSize } from './size.ts';
+import { checkEachHost, hostMessagePrefix, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
+import { parseSizeWithSourceSpan } from './size.ts';
 
-type FolderName = keyof DraftHost['folders'];
+type FolderName = keyof UnvalidatedHost['folders'];
 
 /** System folders: data there is lost at the next boot or upgrade, or fills the disk from which the machine boots. */
 const system = [
@@ -41,10 +41,10 @@ const emptiedAtBoot = ['/tmp', '/var/tmp'];
 const SHARED_FOLDERS = ['/', '/home', '/media', '/mnt', '/opt', '/root', '/srv', '/var', '/var/lib'];
 
 /** Checks that each data folder is an absolute path, overlaps no other folder, and belongs to a single BE. */
-export function checkFolders(draft: ClusterDraft): SourceFinding[] {
+export function checkFolders(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   // Recognise a local sandbox cluster by its loopback addresses: it may keep its data in a temporary folder.
   const sandbox = draft.hosts.every(({ address, ssh }) =>
-    isLoopback((isNameAddress(address?.value ?? '') ? ssh.ssh_host : address)?.value ?? ''),
+    isLoopback((isHostNameRatherThanIp(address?.value ?? '') ? ssh.ssh_host : address)?.value ?? ''),
   );
   return checkEachHost(draft, host => checkHost(host, sandbox));
 }
@@ -53,7 +53,7 @@ export function checkFolders(draft: ClusterDraft): SourceFinding[] {
  * Returns the folder of a BE instance, where cluster.yaml names one for all of them: `/log/be`, `/log/be-1` …,
  * `/log/be-cn`.
  */
-export function folderOfInstance(folder: string | undefined, index: BeIndex): string | null {
+export function folderForBeInstance(folder: string | undefined, index: BeIndex): string | null {
   if (folder === undefined) return null;
   return index === 0 ? folder : `${folder}-${index}`;
 }
@@ -73,23 +73,24 @@ function isAmongOwnData(folder: string, deployDir: string, index: BeIndex): bool
   return folder.startsWith(`${own}/`) && !within(folder, `${own}/state`);
 }
 
-function checkHost(host: DraftHost, sandbox: boolean): SourceFinding[] {
+function checkHost(host: UnvalidatedHost, sandbox: boolean): ClusterYamlFinding[] {
   const deployDir = host.deploy_dir;
   const findings = refuseFolder(deployDir, '`deploy_dir`', sandbox);
   const taken: ClaimedFolder[] = [];
   for (const { index, storage } of host.be) {
     for (const [position, { path, capacity }] of storage.entries()) {
-      if (capacity !== undefined && parseLocatedSize(capacity) !== undefined) findings.push(capacityWarning(capacity));
+      if (capacity !== undefined && parseSizeWithSourceSpan(capacity) !== undefined)
+        findings.push(capacityWarning(capacity));
       const bad = refuseFolder(path, 'A data folder', sandbox);
       findings.push(...bad);
       if (bad.length > 0) continue;
       if (overlaps(path.value, deployDir.value) && !isAmongOwnData(path.value, deployDir.value, index))
         findings.push(inDeployDir(path, deployDir, 'leave `storage` out: data is then stored in `deploy_dir`'));
-      const owner = beLabel(index);
+      const owner = beDisplayName(index);
       findings.push(...claim(taken, { folder: path.value, owner, at: path.at }, host));
       // The BE keeps its state in a folder beside its first data folder, on the same disk.
       if (position === 0)
-        taken.push({ folder: stateCopyFolderBesideData(path.value), owner: `the state of ${owner}`, at: path.at });
+        taken.push({ folder: nodeStateBackupFolder(path.value), owner: `the state of ${owner}`, at: path.at });
     }
   }
   return [...findings, ...ownFolders(host).flatMap(folder => checkOwn(folder, { host, taken, sandbox }))];
@@ -100,7 +101,7 @@ interface OwnFolder extends ClaimedFolder {
 }
 
 /** Returns the folders that `folders` gives to the services of a host. */
-function ownFolders({ folders, fe, be }: DraftHost): OwnFolder[] {
+function ownFolders({ folders, fe, be }: UnvalidatedHost): OwnFolder[] {
   const one = (
     name: FolderName,
     owner: string,
@@ -111,16 +112,19 @@ function ownFolders({ folders, fe, be }: DraftHost): OwnFolder[] {
   };
   const ofFe = [
     ...one('fe_meta', 'the FE'),
-    ...one('fe_meta', 'the state of the FE', stateCopyFolderBesideData),
+    ...one('fe_meta', 'the state of the FE', nodeStateBackupFolder),
     ...one('fe_log', 'the FE'),
   ];
   const ofBes = (['be_log', 'be_spill'] as const).flatMap(name =>
-    be.flatMap(({ index }) => one(name, beLabel(index), folder => folderOfInstance(folder, index))),
+    be.flatMap(({ index }) => one(name, beDisplayName(index), folder => folderForBeInstance(folder, index))),
   );
   return fe === null ? ofBes : [...ofFe, ...ofBes];
 }
 
-function checkOwn(own: OwnFolder, of: { host: DraftHost; taken: ClaimedFolder[]; sandbox: boolean }): SourceFinding[] {
+function checkOwn(
+  own: OwnFolder,
+  of: { host: UnvalidatedHost; taken: ClaimedFolder[]; sandbox: boolean },
+): ClusterYamlFinding[] {
   const { name, folder, at } = own;
   const path = { value: folder, at };
   const bad = refuseFolder(path, `\`folders.${name}\``, of.sandbox, name.endsWith('_log') ? ['/var/log'] : []);
@@ -141,8 +145,10 @@ function refuseFolder(
   what: string,
   sandbox: boolean,
   allowed: readonly string[] = [],
-): SourceFinding[] {
-  const refuse = (message: string, hint: string): SourceFinding[] => [{ code: 'E_STORAGE_FOLDER', at, message, hint }];
+): ClusterYamlFinding[] {
+  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
+    { code: 'E_STORAGE_FOLDER', at, message, hint },
+  ];
   if (!value.startsWith('/'))
     return refuse(
       `${what} must be an absolute path, but \`${value}\` is not.`,
@@ -166,7 +172,7 @@ function refuseFolder(
 }
 
 /** Warns that a folder's `capacity` has no effect. StarRocks' storage/options.cpp says: "deprecated, do nothing". */
-const capacityWarning = ({ at }: Located<string>): SourceFinding => ({
+const capacityWarning = ({ at }: Located<string>): ClusterYamlFinding => ({
   code: 'W_STORAGE_CAPACITY',
   at,
   message: 'StarRocks ignores `capacity`: the BE uses the whole disk.',
@@ -180,7 +186,7 @@ interface ClaimedFolder {
   readonly at: Span;
 }
 
-function claim(taken: ClaimedFolder[], next: ClaimedFolder, host: DraftHost): SourceFinding[] {
+function claim(taken: ClaimedFolder[], next: ClaimedFolder, host: UnvalidatedHost): ClusterYamlFinding[] {
   const other = taken.find(({ folder }) => overlaps(folder, next.folder));
   taken.push(next);
   if (other === undefined) return [];
@@ -208,7 +214,7 @@ function overlapHint(next: ClaimedFolder, other: ClaimedFolder): string {
     : 'Give each a folder of its own, side by side.';
 }
 
-function inDeployDir(path: Located<string>, deployDir: Located<string>, otherwise: string): SourceFinding {
+function inDeployDir(path: Located<string>, deployDir: Located<string>, otherwise: string): ClusterYamlFinding {
   return {
     code: 'E_STORAGE_SHARED',
     at: path.at,

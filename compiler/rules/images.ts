@@ -1,12 +1,12 @@
 import { shortIpv6, splitPort } from '../contract/address.ts';
 import type { RegistryLogin } from '../contract/cluster-json.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
-import { toolKinds } from '../monitoring/tool-kinds.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { auxiliaryServiceKinds } from '../monitoring/tool-kinds.ts';
 import { RECOMMENDED_RELEASE, UNUSABLE_RELEASES } from '../releases/release-table.ts';
 import { type ClusterValues, topLevelSchemas } from '../schema/cluster-yaml.ts';
 import type { Located } from '../source/span.ts';
 import { isMachineAddress } from './addresses.ts';
-import type { ClusterDraft } from './draft.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 
 /**
  * An image reference. Digits after a colon are a registry's port only if a `/` follows: `k:2` has the tag 2. An IPv6
@@ -31,10 +31,10 @@ export function registryLoginOf(
  * Checks the name of a registry. Docker takes the first part of an image name for a registry only if it is `localhost`,
  * or has a dot, a port or a capital.
  */
-function checkRegistry(registry: Located<string> | undefined): SourceFinding[] {
+function checkRegistry(registry: Located<string> | undefined): ClusterYamlFinding[] {
   if (registry === undefined || !new RegExp(topLevelSchemas.images.properties.registry.pattern).test(registry.value))
     return [];
-  const refuse = (message: string, hint: string): SourceFinding[] => [
+  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
     { code: 'E_IMAGE', at: registry.at, message, hint },
   ];
   const [server = ''] = registry.value.split('/');
@@ -51,7 +51,7 @@ function checkRegistry(registry: Located<string> | undefined): SourceFinding[] {
 }
 
 /** Refuses `login` together with `over_ssh`, where only the deploying machine pulls, with its own Docker login. */
-function checkLogin({ login, over_ssh }: ClusterDraft['images']): SourceFinding[] {
+function checkLogin({ login, over_ssh }: UnvalidatedCluster['images']): ClusterYamlFinding[] {
   const at = login.user?.at;
   if (at === undefined || !over_ssh?.value) return [];
   const message = 'With `over_ssh`, only the machine that runs the deploy pulls images, and `login` is for the others.';
@@ -59,9 +59,9 @@ function checkLogin({ login, over_ssh }: ClusterDraft['images']): SourceFinding[
 }
 
 /** Refuses an image without a fixed release, because it would upgrade a node at the node's next restart. */
-export function checkImages({ images, starrocks: { version } }: ClusterDraft): SourceFinding[] {
+export function checkImages({ images, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
   const own = [images.fe, images.be].flatMap(image => image ?? []);
-  const tools = toolKinds.flatMap(name => {
+  const tools = auxiliaryServiceKinds.flatMap(name => {
     const image = images[name];
     const [example] = topLevelSchemas.images.properties[name].examples;
     return image === undefined ? [] : [{ image, release: example?.replace(/.*:/, '') ?? '' }];
@@ -82,7 +82,7 @@ export function checkImages({ images, starrocks: { version } }: ClusterDraft): S
  * Warns if the FE's image is named like a BE image, or the reverse. StarRocks' own images have the role in their name,
  * as in `starrocks/be-ubuntu`.
  */
-function checkService(image: Located<string> | undefined, service: string, other: string): SourceFinding[] {
+function checkService(image: Located<string> | undefined, service: string, other: string): ClusterYamlFinding[] {
   const path = reference.exec(image?.value ?? '')?.groups?.['name'] ?? '';
   const name = path.slice(path.lastIndexOf('/') + 1);
   const names = (one: string): boolean => new RegExp(`(^|[._-])${one}([._-]|$)`).test(name);
@@ -95,7 +95,7 @@ function checkService(image: Located<string> | undefined, service: string, other
 /**
  * Refuses an image digest with `over_ssh`: an image that Docker loads from a file keeps its tag, but not its digest.
  */
-function refuseDigestOverSsh({ value, at }: Located<string>): SourceFinding[] {
+function refuseDigestOverSsh({ value, at }: Located<string>): ClusterYamlFinding[] {
   if (!value.includes('@')) return [];
   const message = 'An image that travels over SSH loses its digest, and machines would not find it.';
   return [{ code: 'E_IMAGE', at, message, hint: 'Name it by its tag alone: the deploy compares its layers.' }];
@@ -105,7 +105,7 @@ function refuseDigestOverSsh({ value, at }: Located<string>): SourceFinding[] {
  * Checks the form of an image reference.
  * @param release the tag to propose where there is none
  */
-function checkReference({ value, at }: Located<string>, release: string): SourceFinding[] {
+function checkReference({ value, at }: Located<string>, release: string): ClusterYamlFinding[] {
   const parts = reference.exec(value)?.groups;
   if (parts === undefined) {
     return [
@@ -150,7 +150,7 @@ function checkReference({ value, at }: Located<string>, release: string): Source
   return [];
 }
 
-function checkImage(image: Located<string>, version: string | undefined): SourceFinding[] {
+function checkImage(image: Located<string>, version: string | undefined): ClusterYamlFinding[] {
   const malformed = checkReference(image, version ?? RECOMMENDED_RELEASE);
   if (malformed.length > 0) return malformed;
   const { value, at } = image;

@@ -1,17 +1,17 @@
 import { isIpv6, shortIpv6 } from '../contract/address.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { isAtLeast, isRelease } from '../releases/compare.ts';
 import { childNode, listItems, textValue } from '../source/node.ts';
 import { isMachineAddress } from './addresses.ts';
-import type { ClusterDraft } from './draft.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 
 /** The first release with IPv6 (StarRocks' manual, deployment/deploy_manually.md). */
 const IPV6_SINCE = '3.3.0';
 
 /** Refuses an IPv6 address in brackets, such as `- [fd00::1]`. People write it as in a URL, but YAML reads a list. */
-export function checkBracketedIpv6({ root }: ClusterDraft): SourceFinding[] {
+export function checkBracketedIpv6({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
   const places = listItems(childNode(root, 'hosts')).map(entry => childNode(entry, 'address') ?? entry);
-  return [childNode(root, 'master_host'), ...places].flatMap((node): SourceFinding[] => {
+  return [childNode(root, 'master_host'), ...places].flatMap((node): ClusterYamlFinding[] => {
     const [only, ...more] = listItems(node);
     const address = shortIpv6(textValue(only)?.value ?? '');
     if (node === undefined || address === undefined || more.length > 0) return [];
@@ -20,10 +20,10 @@ export function checkBracketedIpv6({ root }: ClusterDraft): SourceFinding[] {
 }
 
 /** Refuses what StarRocks cannot do on machines with IPv6 addresses. */
-export function checkIpv6({ hosts, starrocks: { version } }: ClusterDraft): SourceFinding[] {
+export function checkIpv6({ hosts, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
   const isOfIpv6 = (address = ''): boolean => isMachineAddress(address) && isIpv6(address);
   if (hosts.length === 0 || !hosts.every(({ address }) => isOfIpv6(address?.value))) return [];
-  const found: SourceFinding[] = [];
+  const found: ClusterYamlFinding[] = [];
   if (version !== undefined && isRelease(version.value) && !isAtLeast(version.value, IPV6_SINCE))
     found.push({
       code: 'E_ADDRESS_IPV6',

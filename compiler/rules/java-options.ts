@@ -1,4 +1,4 @@
-import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { joinWithAnd } from '../diagnostics/wording.ts';
 import { renderBeConf, renderFeConf, splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
@@ -8,7 +8,7 @@ import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '../rele
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { textValue } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
-import type { ClusterDraft, DraftHost } from './draft.ts';
+import type { UnvalidatedCluster, UnvalidatedHost } from './draft.ts';
 import { isJvmOptionsVariable } from './environment.ts';
 import { secretProperties } from './secret-detection.ts';
 
@@ -27,7 +27,7 @@ interface Line extends Key {
 }
 
 /** Refuses JVM options with which a node of the cluster's release does not start. */
-export function checkJavaOptions({ hosts, starrocks: { version } }: ClusterDraft): SourceFinding[] {
+export function checkJavaOptions({ hosts, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
   // Check options that many hosts inherit from `defaults` only once. Compare the key's name as well as the position,
   // because two keys may share one value through a YAML alias.
   const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.written.at.start}`);
@@ -38,7 +38,7 @@ export function checkJavaOptions({ hosts, starrocks: { version } }: ClusterDraft
   });
 }
 
-const linesOf = (host: DraftHost): Line[] => [
+const linesOf = (host: UnvalidatedHost): Line[] => [
   ...(['fe', 'be'] as const).flatMap(kind => {
     const name = `${kind}_java_options` as const;
     const written = host[name];
@@ -61,7 +61,7 @@ const javaOption = /^-[A-Za-z0-9_.:=/,@%+-]+$/;
 const isMisread = (option: string, kind: Kind): boolean =>
   !javaOption.test(option) || /^-X(m[sxn]|ss).*,/.test(option) || (kind === 'fe' && /^-x(m[sxn]|ss)\d/.test(option));
 
-function misread(unread: readonly string[], { name, kind, written }: Line, release = ''): SourceFinding {
+function misread(unread: readonly string[], { name, kind, written }: Line, release = ''): ClusterYamlFinding {
   const [one, ...more] = unread.map(option => `\`${maskSecretOptions(option)}\``);
   const are = more.length === 0 ? 'is not a JVM option' : `and ${more.length} more are not JVM options`;
   return {
@@ -129,7 +129,7 @@ const maskSecretOptions = (options: string): string =>
   secretProperties(options).reduce((shown, [name, value]) => shown.replace(`${name}=${value}`, `${name}=…`), options);
 
 /** Returns why an FE should not have an option, whatever its release. */
-function refuseForFe(option: string, name: string): Omit<SourceFinding, 'at'> | undefined {
+function refuseForFe(option: string, name: string): Omit<ClusterYamlFinding, 'at'> | undefined {
   if (/^-(Xmx|XX:MaxHeapSize=)/.test(option))
     return {
       // Only warn about a heap size in an environment variable: the FE still starts, and the option is either ignored
@@ -161,7 +161,7 @@ function faultsOf({ name, kind }: Key, options: readonly string[], release: stri
   return { owned, wrong: all.filter(({ option }) => !owned.includes(option)) };
 }
 
-function checkLine(line: Line, options: readonly string[], release = ''): SourceFinding[] {
+function checkLine(line: Line, options: readonly string[], release = ''): ClusterYamlFinding[] {
   const { at } = line.written;
   const { owned, wrong: all } = faultsOf(line, options, release);
   const reasons = owned.flatMap(option => refuseForFe(option, line.name) ?? []);

@@ -1,20 +1,20 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
-import { type ClusterDraft, checkEachHost } from './draft.ts';
+import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
 
 /** The log levels of an FE and of a BE (Log4jConfig.java, logconfig.cpp). Neither starts with any other level. */
 const FE_LOG_LEVELS = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL'];
 const BE_LOG_LEVELS = ['INFO', 'WARNING', 'ERROR', 'FATAL'];
 
 /** Refuses a log level that only the other kind of node knows: `WARN` is for FEs, and `WARNING` for BEs. */
-export const checkLogLevel = (draft: ClusterDraft): SourceFinding[] =>
+export const checkLogLevel = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_conf, be_conf }) => [
     ...checkLevelLines(fe_conf, 'FE', FE_LOG_LEVELS),
     ...checkLevelLines(be_conf, 'BE', BE_LOG_LEVELS),
   ]);
 
-const checkLevelLines = (lines: ConfLines, node: 'FE' | 'BE', levels: readonly string[]): SourceFinding[] =>
-  lines.flatMap((line): SourceFinding[] => {
+const checkLevelLines = (lines: ConfLines, node: 'FE' | 'BE', levels: readonly string[]): ClusterYamlFinding[] =>
+  lines.flatMap((line): ClusterYamlFinding[] => {
     const written = confValueText(line.value);
     if (line.name !== 'sys_log_level' || levels.includes(written.toUpperCase())) return [];
     const meant = levels.find(level => level.startsWith('WARN') && /^warn(ing)?$/i.test(written));
@@ -60,10 +60,10 @@ const rollMode: Form = {
 };
 
 /** Checks how long the logs stay, and warns where a setting has no effect. */
-export const checkLogRetention = (draft: ClusterDraft): SourceFinding[] =>
+export const checkLogRetention = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_conf, be_conf }) => [...checkFeRetention(fe_conf), ...checkBeRetention(be_conf)]);
 
-const checkFeRetention = (lines: ConfLines): SourceFinding[] =>
+const checkFeRetention = (lines: ConfLines): ClusterYamlFinding[] =>
   lines.flatMap(line => {
     if (line.name === 'sys_log_roll_mode')
       return [withoutEffect(line, 'an FE does not read it', 'Write `log_roll_size_mb` or `sys_log_roll_interval`.')];
@@ -71,7 +71,7 @@ const checkFeRetention = (lines: ConfLines): SourceFinding[] =>
     return form === undefined ? [] : misformed(line, form);
   });
 
-const checkBeRetention = (lines: ConfLines): SourceFinding[] =>
+const checkBeRetention = (lines: ConfLines): ClusterYamlFinding[] =>
   lines.flatMap(line => {
     if (line.name === 'sys_log_roll_mode') return misformed(line, rollMode);
     return /^sys_log_(roll_interval|delete_age)$/.test(line.name)
@@ -79,7 +79,7 @@ const checkBeRetention = (lines: ConfLines): SourceFinding[] =>
       : [];
   });
 
-function misformed(line: ConfLine, { pattern, what, example }: Form): SourceFinding[] {
+function misformed(line: ConfLine, { pattern, what, example }: Form): ClusterYamlFinding[] {
   const text = confValueText(line.value);
   if (pattern.test(text)) return [];
   return [
@@ -92,7 +92,7 @@ function misformed(line: ConfLine, { pattern, what, example }: Form): SourceFind
   ];
 }
 
-const withoutEffect = ({ name, key }: ConfLine, why: string, hint: string): SourceFinding => ({
+const withoutEffect = ({ name, key }: ConfLine, why: string, hint: string): ClusterYamlFinding => ({
   code: 'W_CONF_KEY',
   at: key,
   message: `\`${name}\` has no effect: ${why}.`,

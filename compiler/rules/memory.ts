@@ -1,9 +1,9 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
-import { beLabel } from '../ports/names.ts';
+import { beDisplayName } from '../ports/names.ts';
 import type { Located } from '../source/span.ts';
-import { type ClusterDraft, checkEachHost, type DraftHost, hostMessagePrefix } from './draft.ts';
-import { gibibyte, mebibyte, parseLocatedSize, parsePercentage, parseSize, renderSize } from './size.ts';
+import { checkEachHost, hostMessagePrefix, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
+import { gibibyte, mebibyte, parsePercentage, parseSize, parseSizeWithSourceSpan, renderSize } from './size.ts';
 
 /** The memory of a machine, divided among its services. */
 export interface MemoryPlan {
@@ -16,10 +16,10 @@ export interface MemoryPlan {
 
 // The default FE heap and BE memory share. StarRocks' own defaults, 8 GB and 90 %, apply to a node that has a machine
 // to itself. They are too much for a machine with both an FE and a BE, which gets lower ones.
-export const FE_HEAP_BYTES_ALONE = 8 * gibibyte;
-export const FE_HEAP_BYTES_BESIDE_BE = 4 * gibibyte;
-export const BE_MEMORY_PERCENT_ALONE = 90;
-export const BE_MEMORY_PERCENT_BESIDE_FE = 70;
+export const DEFAULT_FE_HEAP_BYTES_WITHOUT_BE = 8 * gibibyte;
+export const DEFAULT_FE_HEAP_BYTES_WITH_BE = 4 * gibibyte;
+export const BE_MEMORY_PERCENT_WITHOUT_FE = 90;
+export const BE_MEMORY_PERCENT_WITH_FE = 70;
 /**
  * The most memory, in percent, that BEs should use on a machine that also has an FE. With more, the machine can run out
  * of memory, and the kernel kills a node.
@@ -28,14 +28,14 @@ const mostPercentBesideFe = 80;
 /** The share of `resources.memory` for heap and BE limits; the rest is for memory that neither of them counts. */
 const USABLE_SHARE = 0.9;
 
-export function planMemory(host: DraftHost): MemoryPlan {
-  const total = parseLocatedSize(host.resources.memory)?.value;
+export function planMemory(host: UnvalidatedHost): MemoryPlan {
+  const total = parseSizeWithSourceSpan(host.resources.memory)?.value;
   return total === undefined ? planWithoutTotal(host) : planWithTotal(host, total);
 }
 
-export function checkMemory(draft: ClusterDraft): SourceFinding[] {
+export function checkMemory(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   return checkEachHost(draft, host => {
-    const total = parseLocatedSize(host.resources.memory);
+    const total = parseSizeWithSourceSpan(host.resources.memory);
     const tiny = checkMinimums(host);
     if (tiny.length > 0) return tiny;
     return [
@@ -50,9 +50,9 @@ export function checkMemory(draft: ClusterDraft): SourceFinding[] {
 /** The least memory that is accepted for a machine and for a node. A smaller amount must have the wrong unit. */
 const MIN_BYTES = { machine: gibibyte, node: 128 * mebibyte };
 
-function checkMinimums({ fe, be, resources }: DraftHost): SourceFinding[] {
-  const check = (key: string, written: Located<string> | undefined, least: number): SourceFinding[] => {
-    const size = parseLocatedSize(written);
+function checkMinimums({ fe, be, resources }: UnvalidatedHost): ClusterYamlFinding[] {
+  const check = (key: string, written: Located<string> | undefined, least: number): ClusterYamlFinding[] => {
+    const size = parseSizeWithSourceSpan(written);
     if (size === undefined || size.value >= least) return [];
     const message = `\`${key}\` is ${amount(size.value)}, and no node works with less than ${amount(least)}.`;
     return [
@@ -75,7 +75,7 @@ function checkMinimums({ fe, be, resources }: DraftHost): SourceFinding[] {
  * Refuses a percentage as `mem_limit` for a BE that is bound to NUMA nodes. StarRocks takes the percentage of the whole
  * machine's memory, which may exceed that of the NUMA nodes, so Linux would kill the BE.
  */
-const checkNumaPercentage = (host: DraftHost): SourceFinding[] =>
+const checkNumaPercentage = (host: UnvalidatedHost): ClusterYamlFinding[] =>
   host.be.flatMap(({ mem_limit, memory_nodes }) => {
     const nodes = memory_nodes ?? host.resources.memory_nodes;
     if (nodes === undefined || (mem_limit !== undefined && parsePercentage(mem_limit.value) === undefined)) return [];
@@ -85,7 +85,7 @@ const checkNumaPercentage = (host: DraftHost): SourceFinding[] =>
   });
 
 /** Refuses an initial heap (`-Xms`) above the FE's maximum heap, because the JVM would not start. */
-function checkInitialHeap(host: DraftHost): SourceFinding[] {
+function checkInitialHeap(host: UnvalidatedHost): ClusterYamlFinding[] {
   const written = host.fe_java_options;
   const [, number, unit = ''] =
     /^-Xms(\d+)([KMGT]?)$/i.exec(splitJavaOptions(written?.value).findLast(isInitialHeapOption) ?? '') ?? [];
@@ -100,13 +100,14 @@ function checkInitialHeap(host: DraftHost): SourceFinding[] {
 
 const isInitialHeapOption = (option: string): boolean => option.startsWith('-Xms');
 
-const percentOfEach = ({ fe, be }: DraftHost): number =>
-  Math.floor((fe === null ? BE_MEMORY_PERCENT_ALONE : BE_MEMORY_PERCENT_BESIDE_FE) / Math.max(be.length, 1));
+const percentOfEach = ({ fe, be }: UnvalidatedHost): number =>
+  Math.floor((fe === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE) / Math.max(be.length, 1));
 
-function planWithoutTotal(host: DraftHost): MemoryPlan {
+function planWithoutTotal(host: UnvalidatedHost): MemoryPlan {
   const { be, resources } = host;
   const heap =
-    parseLocatedSize(resources.fe_heap)?.value ?? (be.length > 0 ? FE_HEAP_BYTES_BESIDE_BE : FE_HEAP_BYTES_ALONE);
+    parseSizeWithSourceSpan(resources.fe_heap)?.value ??
+    (be.length > 0 ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE);
   const percent = Math.max(percentOfEach(host), 1);
   return {
     heap_mib: Math.floor(heap / mebibyte),
@@ -115,7 +116,7 @@ function planWithoutTotal(host: DraftHost): MemoryPlan {
   };
 }
 
-function planWithTotal(host: DraftHost, total: number): MemoryPlan {
+function planWithTotal(host: UnvalidatedHost, total: number): MemoryPlan {
   const { heap, limits } = amounts(host, total);
   const ofBes = limits.reduce((sum, limit) => sum + limit, 0);
   return {
@@ -131,9 +132,9 @@ function planWithTotal(host: DraftHost, total: number): MemoryPlan {
  * Returns the FE heap and each BE's limit in bytes. A percentage is converted here, as a share of `total`, because
  * StarRocks would take it as a share of the whole machine.
  */
-function amounts({ fe, be, resources }: DraftHost, total: number): { heap: number; limits: number[] } {
-  const usual = Math.floor(Math.min(FE_HEAP_BYTES_ALONE, total / 4) / mebibyte) * mebibyte;
-  const heap = fe === null ? 0 : (parseLocatedSize(resources.fe_heap)?.value ?? usual);
+function amounts({ fe, be, resources }: UnvalidatedHost, total: number): { heap: number; limits: number[] } {
+  const usual = Math.floor(Math.min(DEFAULT_FE_HEAP_BYTES_WITHOUT_BE, total / 4) / mebibyte) * mebibyte;
+  const heap = fe === null ? 0 : (parseSizeWithSourceSpan(resources.fe_heap)?.value ?? usual);
   const written = be.map(({ mem_limit }) => (mem_limit === undefined ? undefined : bytesOf(mem_limit.value, total)));
   const promised = written.reduce<number>((sum, limit) => sum + (limit ?? 0), 0);
   const open = written.filter(limit => limit === undefined).length;
@@ -151,18 +152,21 @@ const wholeUnits = (bytes: number): number => {
   return Math.floor(bytes / unit) * unit;
 };
 
-function checkWithTotal(host: DraftHost, { value: total, at: placeOfTotal }: Located<number>): SourceFinding[] {
+function checkWithTotal(
+  host: UnvalidatedHost,
+  { value: total, at: placeOfTotal }: Located<number>,
+): ClusterYamlFinding[] {
   const { heap, limits } = amounts(host, total);
   const sum = heap + limits.reduce((all, limit) => all + limit, 0);
   const starved = limits.some(limit => limit === 0);
   if (sum <= total && !starved) return [];
   const at =
     host.be.find(({ mem_limit }) => mem_limit !== undefined)?.mem_limit?.at ??
-    parseLocatedSize(host.resources.fe_heap)?.at ??
+    parseSizeWithSourceSpan(host.resources.fe_heap)?.at ??
     placeOfTotal;
   const parts = [
     ...(heap > 0 ? [`${amount(heap)} of FE heap`] : []),
-    ...limits.map((limit, position) => `${amount(limit)} for ${beLabel(host.be[position]?.index ?? 0)}`),
+    ...limits.map((limit, position) => `${amount(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`),
   ];
   const message =
     starved && sum <= total
@@ -179,7 +183,7 @@ function checkWithTotal(host: DraftHost, { value: total, at: placeOfTotal }: Loc
   ];
 }
 
-function checkWithoutTotal(host: DraftHost): SourceFinding[] {
+function checkWithoutTotal(host: UnvalidatedHost): ClusterYamlFinding[] {
   const at = host.be.find(({ mem_limit }) => mem_limit !== undefined)?.mem_limit?.at;
   if (at === undefined) return [];
   const percents = planMemory(host).be.map(({ mem_limit }) => parsePercentage(mem_limit) ?? 0);
@@ -200,7 +204,7 @@ function checkWithoutTotal(host: DraftHost): SourceFinding[] {
       code: 'W_MEMORY_SHARED',
       at,
       message: `${hostMessagePrefix(host)}${sum} % of the memory for BEs leaves too little for the FE on the same machine.`,
-      hint: `Leave \`mem_limit\` out (${BE_MEMORY_PERCENT_BESIDE_FE}% beside an FE), or set \`resources.memory\`.`,
+      hint: `Leave \`mem_limit\` out (${BE_MEMORY_PERCENT_WITH_FE}% beside an FE), or set \`resources.memory\`.`,
     },
   ];
 }

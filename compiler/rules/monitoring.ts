@@ -1,16 +1,16 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { MonitoringSettings } from '../model/cluster.ts';
-import { mapMonitoringKinds } from '../monitoring/tool-kinds.ts';
+import { recordPerMonitoringTool } from '../monitoring/tool-kinds.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults, type ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
-import { checkIsAmongHosts } from './addresses.ts';
+import { checkAddressIsListedInHosts } from './addresses.ts';
 import { checkFileEntries, containerFiles } from './container-files.ts';
-import type { ClusterDraft } from './draft.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 
 /** Returns the monitoring settings if this address is the monitoring host; otherwise null. */
-export function monitoringOnHost(address: string, draft: ClusterDraft): MonitoringSettings | null {
+export function monitoringOnHost(address: string, draft: UnvalidatedCluster): MonitoringSettings | null {
   const { monitoring } = draft;
   if (monitoring?.host?.value !== address) return null;
   const { ports, retention } = applyDefaults(topLevelSchemas.monitoring, monitoring);
@@ -20,22 +20,22 @@ export function monitoringOnHost(address: string, draft: ClusterDraft): Monitori
 /**
  * Returns the ports of Prometheus, Alertmanager and Grafana on this host by name, for the check for port collisions.
  */
-export function monitoringPorts(address: string, draft: ClusterDraft): Readonly<Record<string, Located<number>>> {
+export function monitoringPorts(address: string, draft: UnvalidatedCluster): Readonly<Record<string, Located<number>>> {
   const { monitoring } = draft;
   const ports = monitoringOnHost(address, draft)?.ports;
   const at = monitoring?.host?.at;
   if (monitoring === undefined || ports === undefined || at === undefined) return {};
-  return mapMonitoringKinds(name => monitoring.ports[name] ?? { value: ports[name], at });
+  return recordPerMonitoringTool(name => monitoring.ports[name] ?? { value: ports[name], at });
 }
 
-export function checkMonitoring(draft: ClusterDraft): SourceFinding[] {
+export function checkMonitoring(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const { monitoring } = draft;
   if (monitoring === undefined) return [];
   const { host, alertmanager_files: files } = monitoring;
   return [
     ...(host === undefined
       ? []
-      : checkIsAmongHosts(host, draft, { code: 'E_MONITORING_HOST', key: 'monitoring.host' })),
+      : checkAddressIsListedInHosts(host, draft, { code: 'E_MONITORING_HOST', key: 'monitoring.host' })),
     ...checkFileEntries(files, 'alertmanager'),
     ...checkAlertmanagerSecrets(files),
   ];
@@ -50,8 +50,8 @@ const secretKey =
 /** Returns the first key with a secret in the text of a file of Alertmanager. */
 export const findAlertmanagerSecret = (file: string): string | undefined => secretKey.exec(file)?.[1];
 
-function checkAlertmanagerSecrets(files: ConfLines): SourceFinding[] {
-  return files.flatMap(({ value }): SourceFinding[] => {
+function checkAlertmanagerSecrets(files: ConfLines): ClusterYamlFinding[] {
+  return files.flatMap(({ value }): ClusterYamlFinding[] => {
     const key = findAlertmanagerSecret(textValue(value)?.value ?? '');
     if (key === undefined) return [];
     const message = `\`${key}\` would be in git, where everybody who can read this repository can read it.`;

@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { FILE_START, type Span } from '../source/span.ts';
 
@@ -19,10 +19,10 @@ export function checkOtherClusters(
   own: OtherCluster,
   places: readonly Span[],
   others: readonly OtherCluster[],
-): SourceFinding[] {
+): ClusterYamlFinding[] {
   return others.flatMap(other => {
     const theirs = new Set(other.cluster.hosts.map(machineOf));
-    return own.cluster.hosts.flatMap((host, index): SourceFinding[] =>
+    return own.cluster.hosts.flatMap((host, index): ClusterYamlFinding[] =>
       theirs.has(machineOf(host))
         ? [
             {

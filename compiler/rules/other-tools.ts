@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { childNode, type YamlNode } from '../source/node.ts';
 
 interface Tool {
@@ -65,7 +65,7 @@ export function detectUnimportableFile(root: YamlNode, out: string): { name: str
  * Returns one error if the file is meant for another tool, such as Ansible or Docker Compose. Without this check, the
  * user would get an error for each of its keys.
  */
-export function checkFileOfOtherTool(root: YamlNode, file: string): SourceFinding | undefined {
+export function detectConfigOfAnotherTool(root: YamlNode, file: string): ClusterYamlFinding | undefined {
   const tool = tools.find(({ isFile }) => isFile(root));
   if (tool === undefined) return undefined;
   return {

@@ -1,6 +1,6 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseBooleanWord } from '../forms/value-kinds.ts';
-import type { ClusterDraft } from './draft.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 import { isEnvVariableName } from './secret-detection.ts';
 
 /** The last clause of each hint about a secret that was found in cluster.yaml. */
@@ -15,7 +15,7 @@ const namesPassword = /(PASSWORD|PASSWD|PASSPHRASE|PWD|SECRET|(^|_)(PASS|PW))\d?
 export const isPasswordVariable = (text: string): boolean => isEnvVariableName(text) && namesPassword.test(text);
 
 /** Refuses a password in the file, because git keeps it for ever. The file may only name the variable that holds it. */
-export function checkPassword(draft: ClusterDraft): SourceFinding[] {
+export function checkPassword(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const { password } = draft;
   const { user } = draft.starrocks;
   if (user !== undefined && user.value !== ROOT && user.value.toLowerCase() === ROOT) {
@@ -73,10 +73,10 @@ export function checkPassword(draft: ClusterDraft): SourceFinding[] {
 const ROOT = 'root';
 
 /** Returns the StarRocks user as which deploys log in. */
-export const deployUserOf = ({ starrocks: { user } }: ClusterDraft): string => user?.value ?? ROOT;
+export const deployUserOf = ({ starrocks: { user } }: UnvalidatedCluster): string => user?.value ?? ROOT;
 
 /** Returns the name of the environment variable with the user's password, or null if root has none. */
-export function passwordVariable(draft: ClusterDraft): string | null {
+export function passwordVariable(draft: UnvalidatedCluster): string | null {
   const written = draft.password?.kind === 'scalar' ? draft.password.value : null;
   if (typeof written === 'string') return written;
   return written === true || deployUserOf(draft) !== ROOT ? 'STARROCKS_PASSWORD' : null;

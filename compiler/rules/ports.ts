@@ -1,10 +1,10 @@
-import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { bePortNames, EPHEMERAL_PORT_RANGE, fePortNames, isEphemeralPort } from '../ports/names.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { integerValue } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
-import { type ClusterDraft, checkEachHost } from './draft.ts';
+import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
 
 /** Ports that StarRocks opens only if a conf file says so (Config.java, config.h), by their names there. */
 export type ConfPorts = Readonly<Record<string, Located<number>>>;
@@ -37,14 +37,14 @@ const portsAmong = (lines: ConfLines, names: readonly string[]): ConfPorts =>
 const MAX_PORT = 65_535;
 
 /** Refuses a port setting in `fe_conf` or `be_conf` whose value is not a port number. */
-export const checkConfPorts = (draft: ClusterDraft): SourceFinding[] =>
+export const checkConfPorts = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_conf, be_conf }) => [
     ...checkPortValues(fe_conf, FE_CONF_PORTS),
     ...checkPortValues(be_conf, BE_CONF_PORTS),
   ]);
 
-const checkPortValues = (lines: ConfLines, names: readonly string[]): SourceFinding[] =>
-  lines.flatMap(({ name, value }): SourceFinding[] => {
+const checkPortValues = (lines: ConfLines, names: readonly string[]): ClusterYamlFinding[] =>
+  lines.flatMap(({ name, value }): ClusterYamlFinding[] => {
     if (!names.includes(name)) return [];
     const port = integerValue(value)?.value;
     if (port !== undefined && port >= -1 && port <= MAX_PORT) return [];
@@ -53,7 +53,12 @@ const checkPortValues = (lines: ConfLines, names: readonly string[]): SourceFind
   });
 
 /** Warns of ports that Linux gives to outgoing connections: after a restart, a node may find its port taken. */
-export function checkEphemeralPorts({ fe_ports, hosts, monitoring, clients }: ClusterDraft): SourceFinding[] {
+export function checkEphemeralPorts({
+  fe_ports,
+  hosts,
+  monitoring,
+  clients,
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   const all: Readonly<Record<string, Located<number> | undefined>>[] = [
     fe_ports,
     ...hosts.flatMap(({ fe_conf, be }) => [

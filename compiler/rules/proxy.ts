@@ -1,17 +1,17 @@
-import { isIpv6, isNameAddress, splitPort } from '../contract/address.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { isHostNameRatherThanIp, isIpv6, splitPort } from '../contract/address.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { ClientProxy } from '../model/cluster.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';
 import type { Located } from '../source/span.ts';
-import { checkIsAmongHosts, checkMachineAddress, isLoopback, isMachineAddress } from './addresses.ts';
-import type { ClusterDraft } from './draft.ts';
+import { checkAddressIsListedInHosts, checkMachineAddress, isLoopback, isMachineAddress } from './addresses.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 
-const namedOn = (address: string, { clients }: ClusterDraft): Located<string> | undefined =>
+const namedOn = (address: string, { clients }: UnvalidatedCluster): Located<string> | undefined =>
   clients?.hosts.find(host => host?.value === address);
 
 /** Returns the proxy that the host with this address runs for clients; null for every other host. */
-export function proxyOnHost(address: string, draft: ClusterDraft): ClientProxy | null {
+export function proxyOnHost(address: string, draft: UnvalidatedCluster): ClientProxy | null {
   const { clients } = draft;
   if (clients === undefined || namedOn(address, draft) === undefined) return null;
   const { hosts, ...settings } = applyDefaults(topLevelSchemas.clients, clients);
@@ -19,7 +19,7 @@ export function proxyOnHost(address: string, draft: ClusterDraft): ClientProxy |
 }
 
 /** Returns the ports of HAProxy on this host by name, for the check for port collisions. */
-export function proxyPorts(address: string, draft: ClusterDraft): Readonly<Record<string, Located<number>>> {
+export function proxyPorts(address: string, draft: UnvalidatedCluster): Readonly<Record<string, Located<number>>> {
   const at = namedOn(address, draft)?.at;
   const proxy = proxyOnHost(address, draft);
   if (at === undefined || proxy === null) return {};
@@ -29,9 +29,11 @@ export function proxyPorts(address: string, draft: ClusterDraft): Readonly<Recor
   };
 }
 
-export const checkProxy = (draft: ClusterDraft): SourceFinding[] => [
+export const checkProxy = (draft: UnvalidatedCluster): ClusterYamlFinding[] => [
   ...(draft.clients?.hosts ?? []).flatMap(host =>
-    host === undefined ? [] : checkIsAmongHosts(host, draft, { code: 'E_CLIENTS_HOST', key: 'clients.hosts' }),
+    host === undefined
+      ? []
+      : checkAddressIsListedInHosts(host, draft, { code: 'E_CLIENTS_HOST', key: 'clients.hosts' }),
   ),
   ...checkMovingAddress(draft),
 ];
@@ -39,14 +41,14 @@ export const checkProxy = (draft: ClusterDraft): SourceFinding[] => [
 /** The most hosts that may share a virtual IP. Each keepalived lists all the others and sends heartbeats to each. */
 const MAX_KEEPALIVED_HOSTS = 100;
 
-function checkMovingAddress({ clients, hosts }: ClusterDraft): SourceFinding[] {
+function checkMovingAddress({ clients, hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (clients?.address === undefined) return [];
   const { value, at } = clients.address;
   // The virtual IP must have the same IP version as the hosts, because keepalived uses that version to reach its peers.
   const hasIpv6 = hosts.some(({ address }) => isIpv6(address?.value ?? ''));
   const version = hasIpv6 ? 'IPv6' : 'IPv4';
   const free = `Write an ${version} address of the same network that no machine has, and that DHCP gives to none.`;
-  const refuse = (why: string, hint: string): SourceFinding[] => [
+  const refuse = (why: string, hint: string): ClusterYamlFinding[] => [
     { code: 'E_CLIENTS_ADDRESS', at, message: `\`clients.address\` is ${value}, ${why}.`, hint },
   ];
   const { host, port } = splitPort(value);
@@ -55,7 +57,7 @@ function checkMovingAddress({ clients, hosts }: ClusterDraft): SourceFinding[] {
       'but the port is `clients.port`',
       `Write ${host} here, and \`port: ${port}\` beside it if no node has that port.`,
     );
-  if (isNameAddress(value) && isMachineAddress(value)) return refuse('but keepalived moves no names', free);
+  if (isHostNameRatherThanIp(value) && isMachineAddress(value)) return refuse('but keepalived moves no names', free);
   if (/:.*:/.test(value) !== hasIpv6) return refuse(`which is no ${version} address`, free);
   const malformed = checkMachineAddress(clients.address);
   if (malformed.length > 0) return malformed.map(one => (one.code === 'E_ADDRESS' ? one : { ...one, hint: free }));

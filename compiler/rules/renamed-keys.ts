@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { MapEntry, YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 
@@ -28,12 +28,12 @@ export const renamedKeys: ReadonlyMap<string, string> = new Map([...renamed.valu
  * Gives old keys their present names, so that an old file keeps its meaning.
  * @returns the new file, a warning for each old name, and an error if the file has both names
  */
-export function renameLegacyKeys(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
-  const findings: SourceFinding[] = [];
+export function renameLegacyKeys(root: YamlNode): { root: YamlNode; findings: ClusterYamlFinding[] } {
+  const findings: ClusterYamlFinding[] = [];
   return { root: rename(root, '', findings), findings };
 }
 
-function rename(node: YamlNode, owner: string, findings: SourceFinding[]): YamlNode {
+function rename(node: YamlNode, owner: string, findings: ClusterYamlFinding[]): YamlNode {
   if (node.kind === 'scalar') return node;
   if (node.kind === 'list') return { ...node, items: node.items.map(item => rename(item, '[]', findings)) };
   const entries = new Map<string, MapEntry>();
@@ -47,14 +47,14 @@ function rename(node: YamlNode, owner: string, findings: SourceFinding[]): YamlN
   return { ...node, entries };
 }
 
-const oldName = (name: string, today: string, at: Span): SourceFinding => ({
+const oldName = (name: string, today: string, at: Span): ClusterYamlFinding => ({
   code: 'W_RENAMED_KEY',
   at,
   message: `\`${name}\` is ${ofAlertmanager.has(name) ? '' : 'now '}called \`${today}\`.`,
   hint: `Write \`${today}\`.`,
 });
 
-const twice = (name: string, today: string, at: Span, other: Span): SourceFinding => ({
+const twice = (name: string, today: string, at: Span, other: Span): ClusterYamlFinding => ({
   code: 'E_DUPLICATE_KEY',
   at,
   message: `\`${name}\` is ${ofAlertmanager.has(name) ? 'another' : 'the old'} name of \`${today}\`, which is written too.`,

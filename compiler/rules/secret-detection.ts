@@ -1,5 +1,5 @@
 import { jsonField } from '../contract/unchecked-json.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
 import type { Located, Span } from '../source/span.ts';
 
@@ -77,7 +77,7 @@ export const isSurelySecret = ({ name, value }: ConfLine): boolean => isCertainS
  * Returns a finding about a secret in cluster.yaml, without quoting the secret.
  * @param way a hint on how to keep the secret out of git. If it is given the finding is an error, otherwise a warning.
  */
-export const secretInGitFinding = (name: string, at: Span, way?: string): SourceFinding => ({
+export const plaintextSecretFinding = (name: string, at: Span, way?: string): ClusterYamlFinding => ({
   code: way === undefined ? 'W_CONF_SECRET' : 'E_CONF_SECRET',
   at,
   message: `\`${name}\` holds a secret, and everybody who can read this repository can read it.`,
@@ -98,13 +98,16 @@ export const fileTextHasSecret = (text: string): boolean => secretText.some(sign
  * Reports secrets that are written in plain text under `fe_env` or `be_env`.
  * @param owner the key under which the hint tells the user to put them
  */
-export const checkPlaintextEnvSecrets = (variables: ConfLines, owner: 'fe_secrets' | 'be_secrets'): SourceFinding[] =>
+export const checkPlaintextEnvSecrets = (
+  variables: ConfLines,
+  owner: 'fe_secrets' | 'be_secrets',
+): ClusterYamlFinding[] =>
   variables.flatMap(line => {
     if (!isSurelySecret(line)) return [];
     const way = isEnvVariableName(line.name)
       ? `Write \`${owner}: { ${line.name}: ${line.name} }\` instead.`
       : undefined;
-    return [secretInGitFinding(line.name, line.key, way)];
+    return [plaintextSecretFinding(line.name, line.key, way)];
   });
 
 /** Reports secrets in `fe_conf`, `be_conf` and the JVM options. */
@@ -112,11 +115,11 @@ export const checkPlaintextConfSecrets = (
   conf: ConfLines,
   options: Located<string> | undefined,
   kind: 'fe' | 'be',
-): SourceFinding[] => [
+): ClusterYamlFinding[] => [
   ...conf.flatMap(line =>
     isSurelySecret(line)
       ? [
-          secretInGitFinding(
+          plaintextSecretFinding(
             line.name,
             line.key,
             `Write \`${kind}_secrets: { ${line.name}: ${suggestEnvName(line.name)} }\` instead.`,
@@ -126,11 +129,11 @@ export const checkPlaintextConfSecrets = (
   ),
   ...(options === undefined
     ? []
-    : secretProperties(options.value).map(([name]) => secretInGitFinding(name, options.at))),
+    : secretProperties(options.value).map(([name]) => plaintextSecretFinding(name, options.at))),
 ];
 
 /** The output of the last compile. */
-export interface PreviousOutput {
+export interface PreviousCompileOutput {
   /** Parsed JSON of cluster.json, or undefined. */
   readonly json: unknown;
   /** Returns the lines of all conf and Compose files. */
@@ -145,11 +148,11 @@ const LITERAL_SETTING = /^(?:([\w.]+) = (?!\$\{SECRET_)| +- ["']?(\w+)=)/gm;
  * cluster already runs with it. A new secret stays an error.
  * @param text the file to which the findings refer
  */
-export function softenErrorsForCompiledSecrets(
-  findings: readonly SourceFinding[],
+export function downgradeExistingSecretErrors(
+  findings: readonly ClusterYamlFinding[],
   text: string,
-  before: PreviousOutput,
-): SourceFinding[] {
+  before: PreviousCompileOutput,
+): ClusterYamlFinding[] {
   if (!findings.some(({ code }) => code === 'E_CONF_SECRET')) return [...findings];
   const known = new Set([...before.conf().matchAll(LITERAL_SETTING)].map(([, ofConf, variable]) => ofConf ?? variable));
   for (const name of propertiesOf(before.json)) known.add(name);

@@ -1,7 +1,7 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
-import { type ClusterDraft, checkEachHost } from './draft.ts';
+import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
 import { CHANGE_SECRET_HINT } from './password.ts';
 import { confSecrets, envSecrets, isAwsAccessKey, isEnvVariableName, suggestEnvName } from './secret-detection.ts';
 
@@ -21,7 +21,7 @@ export const secretConfLines = (secrets: ConfLines): Record<string, string> =>
 export const secretEnvMapping = (secrets: ConfLines): Record<string, string> =>
   Object.fromEntries(secrets.map(({ name, value }) => [variableOf(name), textValue(value)?.value ?? '']));
 
-export const checkConfSecrets = (draft: ClusterDraft): SourceFinding[] =>
+export const checkConfSecrets = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_conf, fe_env, fe_secrets, be_conf, be_env, be_secrets }) => [
     ...checkSecretReferences(confSecrets(fe_secrets), fe_conf, 'fe_conf'),
     ...checkSecretReferences(envSecrets(fe_secrets), fe_env, 'fe_env'),
@@ -38,8 +38,8 @@ const looksLikeSecretValue = (text: string): boolean =>
 export const isSafeVariableName = (text: string): boolean => isEnvVariableName(text) && !looksLikeSecretValue(text);
 
 /** Refuses a value that is not a variable name, and a key that is also set in `conf`. */
-export const checkSecretReferences = (secrets: ConfLines, conf: ConfLines, file: string): SourceFinding[] =>
-  secrets.flatMap(({ name, key, value }): SourceFinding[] => {
+export const checkSecretReferences = (secrets: ConfLines, conf: ConfLines, file: string): ClusterYamlFinding[] =>
+  secrets.flatMap(({ name, key, value }): ClusterYamlFinding[] => {
     const twin = conf.find(line => line.name === name);
     if (twin !== undefined) {
       const message = `\`${name}\` is in \`${file}\` too.`;

@@ -1,14 +1,14 @@
 import type { BucketSettings } from '../contract/cluster-json.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { bePortNames } from '../ports/names.ts';
 import { isAtLeast } from '../releases/compare.ts';
-import { S3_PROPERTIES_KNOWN_UNTIL, S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
+import { FIRST_RELEASE_WITH_UNCHECKED_S3_PROPERTIES, S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
 import { confLinesAsRecord, confValueText } from '../schema/settings.ts';
 import { childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
-import { isHostCountKnown } from './addresses.ts';
+import { hasNoAddressRanges } from './addresses.ts';
 import {
   BAD_PATH_SEGMENT_MESSAGE,
   checkBucketSettings,
@@ -18,16 +18,16 @@ import {
   hasS3Keys,
   NO_REGION_OR_ENDPOINT,
 } from './bucket.ts';
-import type { ClusterDraft } from './draft.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 import type { ConfPorts } from './ports.ts';
 import {
-  checkUnusedStorageLines,
+  checkIgnoredObjectStorageConf,
   type SharedDataSetting,
   storageConfLines,
   toSharedDataSetting,
 } from './storage-conf.ts';
 
-type DraftSharedData = NonNullable<ClusterDraft['shared_data']>;
+type DraftSharedData = NonNullable<UnvalidatedCluster['shared_data']>;
 
 /** The port at which an FE of a shared-data cluster answers compute nodes, by default. */
 const META_PORT = 6090;
@@ -35,7 +35,7 @@ const META_PORT = 6090;
 /** The first releases that know these kinds of storage (documentation of CREATE STORAGE VOLUME). */
 const SINCE: Readonly<Record<string, string>> = { adls2: '3.4.1', gs: '3.5.1' };
 
-export function sharedDataBucket({ shared_data: shared }: ClusterDraft): BucketSettings | null {
+export function sharedDataBucket({ shared_data: shared }: UnvalidatedCluster): BucketSettings | null {
   if (shared === undefined) return null;
   const { location, properties, secrets } = shared;
   return {
@@ -49,17 +49,17 @@ export function sharedDataBucket({ shared_data: shared }: ClusterDraft): BucketS
  * Returns the fe.conf settings of a shared-data cluster. They define no storage volume, because its credentials would
  * then be in fe.conf; the deploy creates the volume by SQL instead.
  */
-export const sharedDataConfLines = ({ shared_data }: ClusterDraft): Readonly<Record<string, string>> =>
+export const sharedDataConfLines = ({ shared_data }: UnvalidatedCluster): Readonly<Record<string, string>> =>
   shared_data === undefined
     ? {}
     : { run_mode: 'shared_data', cloud_native_meta_port: `${META_PORT}`, enable_load_volume_from_conf: 'false' };
 
-export const sharedDataPorts = ({ shared_data, hostsKey }: ClusterDraft): ConfPorts =>
+export const sharedDataPorts = ({ shared_data, hostsKey }: UnvalidatedCluster): ConfPorts =>
   shared_data === undefined ? {} : { cloud_native_meta_port: { value: META_PORT, at: hostsKey } };
 
-export function checkSharedData(draft: ClusterDraft): SourceFinding[] {
+export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const { shared_data: shared } = draft;
-  if (shared === undefined) return draft.hosts.flatMap(checkUnusedStorageLines);
+  if (shared === undefined) return draft.hosts.flatMap(checkIgnoredObjectStorageConf);
   return [
     ...checkLocation(shared, draft.starrocks.version),
     ...checkFolders(shared),
@@ -75,7 +75,7 @@ export function checkSharedData(draft: ClusterDraft): SourceFinding[] {
   ];
 }
 
-function checkLocation(shared: DraftSharedData, version: Located<string> | undefined): SourceFinding[] {
+function checkLocation(shared: DraftSharedData, version: Located<string> | undefined): ClusterYamlFinding[] {
   const { location } = shared;
   if (location === undefined) return [];
   const scheme = location.value.replace(/:.*/s, '');
@@ -91,7 +91,7 @@ function checkLocation(shared: DraftSharedData, version: Located<string> | undef
  * Warns of `.`, `..` or `//` in the path of the storage location. This is not an error, because an FE accepts such a
  * path, and a running cluster cannot change its location to fix it.
  */
-function checkFolders({ location }: DraftSharedData): SourceFinding[] {
+function checkFolders({ location }: DraftSharedData): ClusterYamlFinding[] {
   if (location === undefined || !hasDotOrEmptyPathSegment(location.value)) return [];
   const hint = 'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
   return [{ code: 'W_SHARED_DATA', at: location.at, message: BAD_PATH_SEGMENT_MESSAGE, hint }];
@@ -101,9 +101,9 @@ function checkFolders({ location }: DraftSharedData): SourceFinding[] {
  * Checks that a bucket has a region or an endpoint, and credentials. StarRocks would report their absence only later,
  * while the cluster is being created.
  */
-function checkBucket(location: Located<string>, shared: DraftSharedData): SourceFinding[] {
+function checkBucket(location: Located<string>, shared: DraftSharedData): ClusterYamlFinding[] {
   const has = (name: string): boolean => hasBucketProperty(shared, `aws.s3.${name}`);
-  const refuse = (message: string, hint: string): SourceFinding[] => [
+  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
     { code: 'E_SHARED_DATA', at: location.at, message, hint },
   ];
   if (!hasRegionOrEndpoint(shared)) return refuse(...NO_REGION_OR_ENDPOINT);
@@ -128,8 +128,8 @@ function checkBucket(location: Located<string>, shared: DraftSharedData): Source
 function unknownProperties(
   { properties, secrets }: DraftSharedData,
   version: Located<string> | undefined,
-): SourceFinding[] {
-  if (version === undefined || isAtLeast(version.value, S3_PROPERTIES_KNOWN_UNTIL)) return [];
+): ClusterYamlFinding[] {
+  if (version === undefined || isAtLeast(version.value, FIRST_RELEASE_WITH_UNCHECKED_S3_PROPERTIES)) return [];
   return [...properties, ...secrets]
     .filter(({ name }) => name.startsWith('aws.s3.') && !S3_VOLUME_PROPERTIES.includes(name))
     .map(({ name, key }) => ({
@@ -141,15 +141,15 @@ function unknownProperties(
 }
 
 /** Refuses a storage volume that is switched off, because it would leave the cluster without storage. */
-const checkEnabled = ({ properties }: DraftSharedData): SourceFinding[] =>
-  properties.flatMap(({ name, value }): SourceFinding[] => {
+const checkEnabled = ({ properties }: DraftSharedData): ClusterYamlFinding[] =>
+  properties.flatMap(({ name, value }): ClusterYamlFinding[] => {
     if (name !== 'enabled' || confValueText(value) === 'true') return [];
     const message = 'A cluster cannot use a storage volume that is not enabled.';
     return [{ code: 'E_SHARED_DATA', at: value.at, message, hint: 'Delete the line.' }];
   });
 
 /** Refuses storage lines in `fe_conf` beside `shared_data`, because the two could contradict each other. */
-const checkStorageInConf = ({ hosts }: ClusterDraft, shared: DraftSharedData): SourceFinding[] =>
+const checkStorageInConf = ({ hosts }: UnvalidatedCluster, shared: DraftSharedData): ClusterYamlFinding[] =>
   hosts.flatMap(host =>
     storageConfLines(host).map(line => ({
       code: 'E_SHARED_DATA',
@@ -184,7 +184,7 @@ const settingsOf = (root: YamlNode): (YamlNode | undefined)[] => [
 ];
 
 /** Refuses settings under `be`, because a cluster with `shared_data` has only compute nodes. */
-function refuseBeSettings({ root }: ClusterDraft): SourceFinding[] {
+function refuseBeSettings({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
   return settingsOf(root)
     .map(node => childNode(node, 'be'))
     .filter((node): node is YamlNode => node !== undefined && textValue(node)?.value !== 'none')
@@ -200,9 +200,9 @@ function refuseBeSettings({ root }: ClusterDraft): SourceFinding[] {
  * Warns if a host of a shared-data cluster has `be: none`. The user may want only an FE there, but the host still gets
  * a compute node.
  */
-function unwantedComputeNodes({ root }: ClusterDraft): SourceFinding[] {
+function unwantedComputeNodes({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (childNode(childNode(root, 'defaults'), 'cn') !== undefined) return [];
-  return listItems(childNode(root, 'hosts')).flatMap((entry): SourceFinding[] => {
+  return listItems(childNode(root, 'hosts')).flatMap((entry): ClusterYamlFinding[] => {
     const be = textValue(childNode(entry, 'be'));
     if (be?.value !== 'none' || childNode(entry, 'cn') !== undefined) return [];
     const message = 'With `shared_data`, this host gets a compute node although it has `be: none`.';
@@ -212,9 +212,9 @@ function unwantedComputeNodes({ root }: ClusterDraft): SourceFinding[] {
 }
 
 /** Refuses ports of BEs, because a compute node would not take them. */
-const backendPorts = ({ root }: ClusterDraft): SourceFinding[] =>
+const backendPorts = ({ root }: UnvalidatedCluster): ClusterYamlFinding[] =>
   settingsOf(root).flatMap(node =>
-    bePortNames.flatMap((name): SourceFinding[] => {
+    bePortNames.flatMap((name): ClusterYamlFinding[] => {
       const port = childNode(childNode(node, 'ports'), name);
       if (port === undefined) return [];
       const message = `\`${name}\` is here a port of BEs, and a cluster with \`shared_data\` has compute nodes.`;
@@ -222,14 +222,14 @@ const backendPorts = ({ root }: ClusterDraft): SourceFinding[] =>
     }),
   );
 
-function replicas({ default_replication_num: { value, at } }: ClusterDraft): SourceFinding[] {
+function replicas({ default_replication_num: { value, at } }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (value === 1) return [];
   const message = `\`default_replication_num\` is ${value}, but on object storage StarRocks writes every tablet once.`;
   return [{ code: 'E_SHARED_DATA', at, message, hint: 'Delete the line: the storage keeps its own copies.' }];
 }
 
-function withoutComputeNodes({ hosts, hostsKey }: ClusterDraft): SourceFinding[] {
-  if (hosts.length === 0 || !isHostCountKnown(hosts) || hosts.some(({ be }) => be.length > 0)) return [];
+function withoutComputeNodes({ hosts, hostsKey }: UnvalidatedCluster): ClusterYamlFinding[] {
+  if (hosts.length === 0 || !hasNoAddressRanges(hosts) || hosts.some(({ be }) => be.length > 0)) return [];
   const message = 'No host has a compute node, so the cluster cannot store data.';
   return [{ code: 'E_NO_BE', at: hostsKey, message, hint: 'Remove `cn: none` from a host or from `defaults`.' }];
 }

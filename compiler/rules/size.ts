@@ -13,7 +13,7 @@ export function parseSize(text: string): number | undefined {
 }
 
 /** Returns the bytes of a value of cluster.yaml, or undefined if it is not written or has another form. */
-export function parseLocatedSize(written: Located<string> | undefined): Located<number> | undefined {
+export function parseSizeWithSourceSpan(written: Located<string> | undefined): Located<number> | undefined {
   const value = parseSize(written?.value ?? '');
   return written === undefined || value === undefined ? undefined : { value, at: written.at };
 }

@@ -1,12 +1,12 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { HOST_SCHEMA } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';
 import type { Located, Span } from '../source/span.ts';
-import { checkNumericServer } from './addresses.ts';
-import type { ClusterDraft } from './draft.ts';
+import { checkMalformedIpv4Server } from './addresses.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 
 /** Refuses a truncated host key, which would later look as if a different machine answered. */
-const checkHostKey = (key: Located<string> | undefined): SourceFinding[] =>
+const checkHostKey = (key: Located<string> | undefined): ClusterYamlFinding[] =>
   key === undefined || !/\b(ssh-|ecdsa-)\S+ \S/.test(key.value) || extractHostKey(key.value) !== undefined
     ? []
     : [
@@ -22,11 +22,11 @@ const checkHostKey = (key: Located<string> | undefined): SourceFinding[] =>
  * Refuses mistyped SSH addresses and host keys. Also refuses two hosts with the same SSH server, because a deploy would
  * put both nodes on one machine.
  */
-export function checkSsh({ hosts }: ClusterDraft): SourceFinding[] {
+export function checkSsh({ hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
   const seen = new Map<string, { place: Span; named: boolean }>();
-  return hosts.flatMap(({ address, ssh, at }): SourceFinding[] => {
+  return hosts.flatMap(({ address, ssh, at }): ClusterYamlFinding[] => {
     const misread = [
-      ...[ssh.ssh_host, ssh.bastion.host].flatMap(checkNumericServer),
+      ...[ssh.ssh_host, ssh.bastion.host].flatMap(checkMalformedIpv4Server),
       ...[ssh.host_key, ssh.bastion.host_key].flatMap(checkHostKey),
     ];
     if (misread.length > 0) return misread;

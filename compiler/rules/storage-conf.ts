@@ -2,12 +2,12 @@
  * Recognises the fe.conf settings that describe object storage, and translates them to `shared_data` of cluster.yaml.
  */
 
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { plural } from '../diagnostics/wording.ts';
 import { type PlainYamlValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
-import { asksForSharedData } from './draft.ts';
-import { holdsSecret, isSurelySecret, secretInGitFinding, suggestEnvName } from './secret-detection.ts';
+import { setsSharedDataRunMode } from './draft.ts';
+import { holdsSecret, isSurelySecret, plaintextSecretFinding, suggestEnvName } from './secret-detection.ts';
 
 /** Whether this is one of the fe.conf keys from which StarRocks can create a storage volume by itself. */
 export const isStorageKey = (key: string): boolean =>
@@ -75,7 +75,7 @@ export const storageConfLines = ({ fe_conf, fe_secrets }: FeLines): ConfLines =>
   [...fe_conf, ...fe_secrets].filter(({ name }) => isStorageKey(name));
 
 /** Says what to write in place of the lines of a host that describe its storage. */
-export function sharedDataHint(host: FeLines): string {
+export function hintToMigrateToSharedData(host: FeLines): string {
   const all = storageConfLines(host).flatMap(line => toSharedDataSetting(line, host) ?? []);
   const location = all.find(({ under }) => under === 'location')?.value;
   const under = (key: 'properties' | 'secrets'): Record<string, PlainYamlValue> => {
@@ -88,17 +88,17 @@ export function sharedDataHint(host: FeLines): string {
 }
 
 /** Warns of lines about object storage in a cluster that has none: its tables would silently be on BEs. */
-export function checkUnusedStorageLines(host: FeLines): SourceFinding[] {
+export function checkIgnoredObjectStorageConf(host: FeLines): ClusterYamlFinding[] {
   const [first, ...others] = storageConfLines(host);
   // Do not warn if `run_mode` asks for shared data: the error about that line already covers the storage lines.
-  if (first === undefined || asksForSharedData(host.fe_conf)) return [];
+  if (first === undefined || setsSharedDataRunMode(host.fe_conf)) return [];
   const lines = others.length === 0 ? 'describes' : `and ${plural(others.length, 'more line')} describe`;
   return [
     {
       code: 'W_CONF_KEY',
       at: first.key,
       message: `\`${first.name}\` ${lines} object storage, but without \`shared_data\` the cluster keeps its tables on BEs.`,
-      hint: `If that is right, delete ${others.length === 0 ? 'the line' : 'these lines'}. If not: ${sharedDataHint(host)}`,
+      hint: `If that is right, delete ${others.length === 0 ? 'the line' : 'these lines'}. If not: ${hintToMigrateToSharedData(host)}`,
     },
   ];
 }
@@ -107,12 +107,12 @@ export function checkUnusedStorageLines(host: FeLines): SourceFinding[] {
  * Refuses plaintext secrets among the storage lines. The hint does not suggest `fe_secrets`, which refuses such keys
  * once the file has `shared_data`.
  */
-export const checkStorageSecrets = (host: FeLines): SourceFinding[] =>
+export const checkStorageSecrets = (host: FeLines): ClusterYamlFinding[] =>
   host.fe_conf.flatMap(line => {
     if (!isStorageKey(line.name) || !isSurelySecret(line)) return [];
     const entry = `${volumePropertyName(line.name)}: ${suggestEnvName(line.name)}`;
     return [
-      secretInGitFinding(
+      plaintextSecretFinding(
         line.name,
         line.key,
         `Delete the line. On object storage, \`shared_data.secrets\` takes \`${entry}\`.`,

@@ -1,12 +1,12 @@
 import type { DiagnosticCode } from '../diagnostics/code.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { plural } from '../diagnostics/wording.ts';
-import { addressKind, allAddressesValid, isHostCountKnown, isMachineAddress } from './addresses.ts';
-import { besWithoutComputeNode, type ClusterDraft, type DraftHost } from './draft.ts';
+import { addressKind, allAddressesValid, hasNoAddressRanges, isMachineAddress } from './addresses.ts';
+import { storageBackendsOfHost, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
 
 /** Checks that master_host is one of the hosts and has a follower, because an observer cannot found a cluster. */
-export function checkMasterHost({ master_host, hosts }: ClusterDraft): SourceFinding[] {
+export function checkMasterHost({ master_host, hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (master_host === undefined || !isMachineAddress(master_host.value) || hosts.length === 0) return [];
   const { value, at } = master_host;
   const host = hosts.find(({ address }) => address?.value === value);
@@ -41,10 +41,10 @@ export function checkMasterHost({ master_host, hosts }: ClusterDraft): SourceFin
  * Warns about an even number of followers, because the cluster survives no more failures than with one less, and about
  * more than seven, because every change of the metadata waits for a majority.
  */
-export function checkFollowers({ hosts, hostsKey }: ClusterDraft): SourceFinding[] {
+export function checkFollowers({ hosts, hostsKey }: UnvalidatedCluster): ClusterYamlFinding[] {
   const followers = hosts.filter(({ fe }) => fe === 'follower').length;
-  const findings: SourceFinding[] = [];
-  if (!isHostCountKnown(hosts)) return findings;
+  const findings: ClusterYamlFinding[] = [];
+  if (!hasNoAddressRanges(hosts)) return findings;
   if (followers > 0 && followers % 2 === 0) {
     findings.push({
       code: 'W_FOLLOWERS_EVEN',
@@ -73,12 +73,12 @@ export function checkReplication({
   hostsKey,
   default_replication_num,
   isShared,
-}: ClusterDraft): SourceFinding[] {
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   if (isShared) return [];
   const { value, at } = default_replication_num;
-  const backends = hosts.reduce((sum, host) => sum + besWithoutComputeNode(host).length, 0);
-  const machines = hosts.filter(host => besWithoutComputeNode(host).length > 0).length;
-  if (hosts.length === 0 || !isHostCountKnown(hosts)) return [];
+  const backends = hosts.reduce((sum, host) => sum + storageBackendsOfHost(host).length, 0);
+  const machines = hosts.filter(host => storageBackendsOfHost(host).length > 0).length;
+  if (hosts.length === 0 || !hasNoAddressRanges(hosts)) return [];
   if (backends === 0) {
     return [
       {
@@ -112,7 +112,7 @@ export function checkReplication({
 }
 
 /** Refuses a host that runs no service, and reports settings for a BE that the host does not have. */
-export function checkServices({ hosts, monitoring, clients, shared_data }: ClusterDraft): SourceFinding[] {
+export function checkServices({ hosts, monitoring, clients, shared_data }: UnvalidatedCluster): ClusterYamlFinding[] {
   const beside = new Set([monitoring?.host, ...(clients?.hosts ?? [])].map(host => host?.value));
   return hosts.flatMap(host => [
     ...surplusInstances(host),
@@ -122,22 +122,22 @@ export function checkServices({ hosts, monitoring, clients, shared_data }: Clust
   ]);
 }
 
-function checkPortsWithoutBe(host: DraftHost): SourceFinding[] {
-  if (host.ports === undefined || besWithoutComputeNode(host).length > 0) return [];
+function checkPortsWithoutBe(host: UnvalidatedHost): ClusterYamlFinding[] {
+  if (host.ports === undefined || storageBackendsOfHost(host).length > 0) return [];
   const message = `\`ports\` has no effect: ${host.address?.value ?? 'this host'} has no BE.`;
   const hint = host.be.length > 0 ? 'Write the ports of the compute node under `cn.ports`.' : 'Delete the line.';
   return [{ code: 'W_PORTS', at: host.ports, message, hint }];
 }
 
-function surplusInstances(host: DraftHost): SourceFinding[] {
+function surplusInstances(host: UnvalidatedHost): ClusterYamlFinding[] {
   const { surplus } = host;
   if (surplus === undefined) return [];
-  const count = besWithoutComputeNode(host).length;
+  const count = storageBackendsOfHost(host).length;
   const message = `\`instances\` has an entry for BE ${count}, but \`count\` is ${count}, and the first BE is BE 0.`;
   return [{ code: 'E_BE_INSTANCES', at: surplus, message, hint: 'Raise `count`, or delete the entry.' }];
 }
 
-function checkHasService({ fe, be, at, address }: DraftHost): SourceFinding[] {
+function checkHasService({ fe, be, at, address }: UnvalidatedHost): ClusterYamlFinding[] {
   if (fe !== null || be.length > 0) return [];
   const message = `${address?.value ?? 'This host'} has no FE, no BE and no compute node.`;
   return [{ code: 'E_NO_SERVICE', at, message, hint: 'Give it one of them, or delete the entry.' }];
@@ -158,7 +158,9 @@ const UNREADABLE_LINE_CODES: ReadonlySet<DiagnosticCode> = new Set<DiagnosticCod
  * Drops the findings about replica counts, follower counts and memory if any line of the file was not understood. They
  * may be caused by that line, and a user who followed them would lower replicas or memory because of a typo.
  */
-export const dropClusterAdviceIfLinesUnreadable = (findings: readonly SourceFinding[]): readonly SourceFinding[] =>
+export const suppressFollowOnSizingFindings = (
+  findings: readonly ClusterYamlFinding[],
+): readonly ClusterYamlFinding[] =>
   findings.some(({ code }) => UNREADABLE_LINE_CODES.has(code))
     ? findings.filter(({ code }) => !CLUSTER_WIDE_CODES.has(code))
     : findings;

@@ -1,9 +1,9 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { EMBEDDED_FILE_KEYS } from '../source/file-characters.ts';
 import type { YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
-import { confKeyRefusal } from './conf.ts';
-import type { ClusterDraft } from './draft.ts';
+import { whyConfKeyIsForbidden } from './conf.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 
 const dangerous = /[\p{Cc}$`"'\\]/u;
 
@@ -48,8 +48,8 @@ const names: Readonly<Record<string, string>> = {
  * files, Compose, conf files, SQL and shell arguments, and none of them needs such a character. Environment variables
  * and files of containers may hold them.
  */
-export function checkValueCharacters({ root }: ClusterDraft): SourceFinding[] {
-  const findings: SourceFinding[] = [];
+export function checkValueCharacters({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
+  const findings: ClusterYamlFinding[] = [];
   visit(root, dangerous, (value, at, refused) => {
     const match = refused.exec(value);
     if (match !== null) findings.push(refuse(match[0].charAt(0), at));
@@ -57,7 +57,7 @@ export function checkValueCharacters({ root }: ClusterDraft): SourceFinding[] {
   return findings;
 }
 
-function refuse(character: string, at: Span): SourceFinding {
+function refuse(character: string, at: Span): ClusterYamlFinding {
   const name =
     names[character] ?? (character < ' ' || character > '~' ? 'a control character' : `the character ${character}`);
   return {
@@ -75,7 +75,7 @@ function visit(node: YamlNode, refused: RegExp, see: (value: string, at: Span, r
     for (const [key, entry] of node.entries) {
       see(key, entry.key, refused);
       // A conf line that is refused as a whole needs no second error.
-      if (refused === REFUSED_IN_CONF && confKeyRefusal(key, '') !== undefined) continue;
+      if (refused === REFUSED_IN_CONF && whyConfKeyIsForbidden(key, '') !== undefined) continue;
       visit(entry.value, RELAXED_KEYS.get(key) ?? refused, see);
     }
   }

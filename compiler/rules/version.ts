@@ -1,9 +1,9 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
-import { isAtLeast, knownSeries } from '../releases/compare.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { findReleaseSeries, isAtLeast } from '../releases/compare.ts';
 import { OLDEST_TESTED_SERIES, RECOMMENDED_RELEASE, UNUSABLE_RELEASES } from '../releases/release-table.ts';
 import { childNode, type YamlNode } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
-import type { ClusterDraft } from './draft.ts';
+import type { UnvalidatedCluster } from './draft.ts';
 
 /**
  * Returns a release to suggest for an invalid version: the newest patch of the same minor version, because another
@@ -11,7 +11,7 @@ import type { ClusterDraft } from './draft.ts';
  */
 function releaseLike(text: string): string {
   const [, major, minor] = /(\d+)\.(\d+)/.exec(text) ?? [];
-  return knownSeries(`${Number(major)}.${Number(minor)}`)?.newest ?? RECOMMENDED_RELEASE;
+  return findReleaseSeries(`${Number(major)}.${Number(minor)}`)?.newest ?? RECOMMENDED_RELEASE;
 }
 
 /** Returns the version as it was written if YAML has read it as a number, as it does `4.0`. */
@@ -20,7 +20,7 @@ function asNumber(root: YamlNode): Located<string> | undefined {
   return node?.kind === 'scalar' && typeof node.value === 'number' ? { value: node.source, at: node.at } : undefined;
 }
 
-export function checkVersion({ root, starrocks }: ClusterDraft): SourceFinding[] {
+export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYamlFinding[] {
   const version = starrocks.version ?? asNumber(root);
   if (version === undefined) return [];
   const { value, at } = version;

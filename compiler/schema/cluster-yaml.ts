@@ -1,5 +1,5 @@
 import schema from './keys.json' with { type: 'json' };
-import type { ResolvedSchema, TypeOfSchemaExamples, ValuesWithDefaults } from './settings.ts';
+import type { ResolvedSchema, TypeInferredFromSchemaExamples, ValuesWithDefaults } from './settings.ts';
 
 export const { definitions: schemaDefinitions, properties: topLevelSchemas } = schema;
 
@@ -35,17 +35,19 @@ type Default<N> = N extends { readonly default: infer D } ? D : never;
 type AsWritten<N> = N extends { readonly additionalProperties: { readonly type: infer T } }
   ? Record<string, T extends string ? string : Scalar>
   : N extends { readonly properties: infer P }
-    ? { [K in keyof P]?: AsWritten<ResolvedSchema<P[K], K>> } | Extract<TypeOfSchemaExamples<N> | Default<N>, Scalar>
+    ?
+        | { [K in keyof P]?: AsWritten<ResolvedSchema<P[K], K>> }
+        | Extract<TypeInferredFromSchemaExamples<N> | Default<N>, Scalar>
     : N extends { readonly items: infer I }
       ? AsWritten<I>[]
-      : TypeOfSchemaExamples<N>;
+      : TypeInferredFromSchemaExamples<N>;
 
-export type WrittenDefaults = AsWritten<typeof schemaDefinitions.defaults>;
+export type DefaultsYamlInput = AsWritten<typeof schemaDefinitions.defaults>;
 /** An entry of `hosts` that is written as a mapping rather than as a bare address. */
-export type WrittenHost = Exclude<AsWritten<typeof schemaDefinitions.host>, string> & { address: string };
-export type WrittenBePorts = AsWritten<typeof schemaDefinitions.ports>;
-export type WrittenStorageFolder = AsWritten<typeof schemaDefinitions.storage.items> & { path: string };
-export type WrittenBeInstance = Omit<AsWritten<typeof schemaDefinitions.be.properties.instances.items>, 'storage'> & {
-  storage?: WrittenStorageFolder[];
+export type HostYamlInput = Exclude<AsWritten<typeof schemaDefinitions.host>, string> & { address: string };
+export type BePortsYamlInput = AsWritten<typeof schemaDefinitions.ports>;
+export type StorageFolderYamlInput = AsWritten<typeof schemaDefinitions.storage.items> & { path: string };
+export type BeInstanceYamlInput = Omit<AsWritten<typeof schemaDefinitions.be.properties.instances.items>, 'storage'> & {
+  storage?: StorageFolderYamlInput[];
 };
-export type WrittenSharedData = AsWritten<typeof topLevelSchemas.shared_data>;
+export type SharedDataYamlInput = AsWritten<typeof topLevelSchemas.shared_data>;

@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { type MapEntry, type MapNode, mapListItems, type YamlNode } from '../source/node.ts';
 import schema from './keys.json' with { type: 'json' };
@@ -95,7 +95,7 @@ const KEY_SYNONYMS: Readonly<Record<string, Readonly<Record<string, string>>>> =
  * Moves each misplaced or misnamed key to its right place, so that the mistake does not cause further errors.
  * @returns the corrected file, and for each such key an error that shows what to write
  */
-export function relocateMisplacedKeys(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
+export function relocateMisplacedKeys(root: YamlNode): { root: YamlNode; findings: ClusterYamlFinding[] } {
   const placing = new KeyRelocator();
   const placed = placing.visit(root, schema, '');
   return { root: placing.settle(placed), findings: placing.findings };
@@ -107,7 +107,7 @@ interface Move {
 }
 
 class KeyRelocator {
-  readonly findings: SourceFinding[] = [];
+  readonly findings: ClusterYamlFinding[] = [];
   private readonly keys: readonly SchemaKey[] = schemaKeys();
   /** Misplaced entries that belong in another part of the file. `settle` inserts them after `visit` has finished. */
   private readonly moves: Move[] = [];

@@ -1,7 +1,7 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { hideIfSecret } from '../rules/secret-detection.ts';
-import { impliedKeyOfListEntry } from '../source/line-mistakes.ts';
+import { keyImpliedByShorthandEntry } from '../source/line-mistakes.ts';
 import {
   type MapEntry,
   type MapNode,
@@ -20,12 +20,12 @@ import { guessFeRole, previewValue } from './suggestions.ts';
  * }`, so that the mistake does not cause further errors.
  * @returns the corrected file, and an error for each such mapping that shows what to write
  */
-export function repairMisparsedMappings(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
-  const findings: SourceFinding[] = [];
+export function repairMisparsedMappings(root: YamlNode): { root: YamlNode; findings: ClusterYamlFinding[] } {
+  const findings: ClusterYamlFinding[] = [];
   return { root: repairNode(root, schema, findings), findings };
 }
 
-function repairNode(node: YamlNode, reference: SchemaNode, findings: SourceFinding[]): YamlNode {
+function repairNode(node: YamlNode, reference: SchemaNode, findings: ClusterYamlFinding[]): YamlNode {
   const described = resolveSchemaRef(reference);
   if (node.kind === 'scalar') return node;
   if (node.kind === 'list') return mapListItems(node, item => repairNode(item, described.items ?? {}, findings));
@@ -41,7 +41,7 @@ function repairNode(node: YamlNode, reference: SchemaNode, findings: SourceFindi
 }
 
 /** Repairs and reports a missing blank after a colon: YAML reads `{fe:observer}` as one key without a value. */
-function splitAtColons(map: MapNode, findings: SourceFinding[]): MapNode {
+function splitAtColons(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
   const split = [...map.entries].map(([name, entry]): [string, MapEntry] => {
     const [, key, value] = /^([\w.]+):([^\s:/].*|\/(?!\/).*)$/.exec(name) ?? [];
     if (key === undefined || value === undefined || !isEmpty(entry.value)) return [name, entry];
@@ -63,7 +63,7 @@ function splitAtColons(map: MapNode, findings: SourceFinding[]): MapNode {
  * Repairs and reports an unquoted comma in a value between braces: YAML reads `{ audit_log_modules: slow_query, query
  * }` as two keys, the second without a value.
  */
-function rejoinAtCommas(map: MapNode, findings: SourceFinding[]): MapNode {
+function rejoinAtCommas(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
   const entries: [string, MapEntry][] = [];
   const joined = new Map<string, ScalarNode>();
   for (const [name, entry] of map.entries) {
@@ -92,7 +92,7 @@ function rejoinAtCommas(map: MapNode, findings: SourceFinding[]): MapNode {
  * Removes and reports a leading `=` in a value. People copy `key = x` from a conf file as `key: = x`, and StarRocks
  * would then get the value `= x`.
  */
-const withoutEquals = (map: MapNode, findings: SourceFinding[]): MapNode =>
+const withoutEquals = (map: MapNode, findings: ClusterYamlFinding[]): MapNode =>
   mapEntryValues(map, (value, name) => {
     const [, meant] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.source) ?? []) : [];
     if (meant === undefined) return value;
@@ -113,10 +113,10 @@ const isUnquoted = (node: YamlNode | undefined): node is ScalarNode =>
  * Converts a mapping whose keys are addresses or folders, as in an Ansible inventory, to the list that cluster.yaml
  * expects, and reports the mistake. Returns null for any other mapping.
  */
-function listOf(map: MapNode, item: SchemaNode, findings: SourceFinding[]): YamlNode | null {
+function listOf(map: MapNode, item: SchemaNode, findings: ClusterYamlFinding[]): YamlNode | null {
   const [identity = ''] = item.required ?? [];
   const names = [...map.entries];
-  if (names.length === 0 || !names.every(([name]) => impliedKeyOfListEntry(name) === identity)) return null;
+  if (names.length === 0 || !names.every(([name]) => keyImpliedByShorthandEntry(name) === identity)) return null;
   const items = names.map(([name, { key, value }]): YamlNode => {
     const entry: MapNode = { kind: 'map', at: key, entries: new Map([[name, { key, value }]]) };
     return isEmpty(value) && schemaTypes(item).includes('string')
@@ -140,10 +140,10 @@ function listOf(map: MapNode, item: SchemaNode, findings: SourceFinding[]): Yaml
 function withRequiredKey(
   map: MapNode,
   { required = [], properties = {} }: SchemaNode,
-  findings: SourceFinding[],
+  findings: ClusterYamlFinding[],
 ): MapNode {
   const [identity = ''] = required;
-  const found = [...map.entries].filter(([name]) => impliedKeyOfListEntry(name) === identity);
+  const found = [...map.entries].filter(([name]) => keyImpliedByShorthandEntry(name) === identity);
   const [[name, { key, value }] = [undefined, { key: map.at, value: map }]] = found;
   if (name === undefined || found.length > 1 || map.entries.has(identity)) return map;
   const others = [...map.entries].filter(([other]) => other !== name);

@@ -18,7 +18,7 @@ export type ResolvedSchema<N, Key> = N extends { readonly $ref: string }
   ? SchemaDefinitions[Key & keyof SchemaDefinitions]
   : N;
 
-export type TypeOfSchemaExamples<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
+export type TypeInferredFromSchemaExamples<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
 
 /** The entries of a mapping that allows arbitrary keys, such as `fe_conf`. */
 export type ConfLines = readonly ConfLine[];
@@ -30,13 +30,13 @@ export interface ConfLine {
 }
 
 /** Values of cluster.yaml with their places. A value that is not written, or has the wrong type, is undefined. */
-export type LocatedValues<N> = N extends { readonly additionalProperties: object }
+export type ValuesWithSourceSpans<N> = N extends { readonly additionalProperties: object }
   ? ConfLines
   : N extends { readonly properties: infer P }
-    ? { readonly [K in keyof P]: LocatedValues<ResolvedSchema<P[K], K>> }
+    ? { readonly [K in keyof P]: ValuesWithSourceSpans<ResolvedSchema<P[K], K>> }
     : N extends { readonly items: infer I }
-      ? readonly LocatedValues<I>[]
-      : Located<TypeOfSchemaExamples<N>> | undefined;
+      ? readonly ValuesWithSourceSpans<I>[]
+      : Located<TypeInferredFromSchemaExamples<N>> | undefined;
 
 /** Values of cluster.yaml without their places. A missing value has the schema's default, or null if there is none. */
 export type ValuesWithDefaults<N> = N extends { readonly additionalProperties: object }
@@ -46,8 +46,8 @@ export type ValuesWithDefaults<N> = N extends { readonly additionalProperties: o
     : N extends { readonly items: infer I }
       ? readonly ValuesWithDefaults<I>[]
       : N extends { readonly default: unknown }
-        ? TypeOfSchemaExamples<N>
-        : TypeOfSchemaExamples<N> | null;
+        ? TypeInferredFromSchemaExamples<N>
+        : TypeInferredFromSchemaExamples<N> | null;
 
 export type YamlNodesByPriority = readonly (YamlNode | undefined)[];
 
@@ -58,8 +58,8 @@ export const highestPriorityYamlNode = (nodes: YamlNodesByPriority): YamlNode | 
  * Reads the values that a schema describes.
  * @param nodes the mappings to read, by priority: for example a host, then `defaults`
  */
-export function readSettings<N extends SchemaNode>(schema: N, nodes: YamlNodesByPriority): LocatedValues<N> {
-  return readNode(schema, nodes) as LocatedValues<N>;
+export function readSettings<N extends SchemaNode>(schema: N, nodes: YamlNodesByPriority): ValuesWithSourceSpans<N> {
+  return readNode(schema, nodes) as ValuesWithSourceSpans<N>;
 }
 
 /** The cache key for a value that the file does not have. */
@@ -139,7 +139,10 @@ export const confLinesAsRecord = (lines: ConfLines): Record<string, string> =>
   Object.fromEntries(lines.map(({ name, value }) => [name, confValueText(value)]));
 
 /** Drops the places of the values, and fills in the schema's defaults. */
-export function applyDefaults<N extends SchemaNode>(schema: N, values: LocatedValues<N>): ValuesWithDefaults<N> {
+export function applyDefaults<N extends SchemaNode>(
+  schema: N,
+  values: ValuesWithSourceSpans<N>,
+): ValuesWithDefaults<N> {
   return applyDefaultsUncached(schema, values) as ValuesWithDefaults<N>;
 }
 

@@ -1,12 +1,12 @@
 import type { DefinedError, ValidateFunction } from 'ajv';
 import type { DiagnosticCode } from '../diagnostics/code.ts';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { capitalize } from '../diagnostics/wording.ts';
 import { isNoneWord } from '../forms/clean-value.ts';
 import { childNode, listItems, toPlainData, type YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
-import { FIRST_KEYS_HINT } from '../source/yaml-errors.ts';
+import { REQUIRED_TOP_LEVEL_KEYS_HINT } from '../source/yaml-errors.ts';
 import { compileSchema } from './compile-schema.ts';
 import schema from './keys.json' with { type: 'json' };
 import { ANNOTATION_KEYWORDS, childKeyPath, type SchemaNode, schemaKeyAt, schemaTypes } from './keys.ts';
@@ -15,7 +15,7 @@ import { suggestServerKeys, suggestValue } from './suggestions.ts';
 let compiled: ValidateFunction | undefined;
 
 /** Checks the file against the schema. Returns a finding for each violation, at its place in the file. */
-export function validateAgainstSchema(root: YamlNode): SourceFinding[] {
+export function validateAgainstSchema(root: YamlNode): ClusterYamlFinding[] {
   compiled ??= compileSchema(schema, {
     allErrors: true,
     verbose: true,
@@ -47,7 +47,7 @@ interface ErrorPlace {
  * @param error from Ajv with `verbose`, which adds the schema of the value
  * @param root the file that Ajv checked
  */
-function explainSchemaError(error: DefinedError, root: YamlNode): SourceFinding {
+function explainSchemaError(error: DefinedError, root: YamlNode): ClusterYamlFinding {
   const place = locate(error, root);
   switch (error.keyword) {
     case 'additionalProperties':
@@ -111,17 +111,17 @@ function locate(error: DefinedError, root: YamlNode): ErrorPlace {
   return { node: node ?? root, name, path, schema: (error.parentSchema ?? {}) as SchemaNode };
 }
 
-function finding(code: DiagnosticCode, place: ErrorPlace, message: string, hint: string): SourceFinding {
+function finding(code: DiagnosticCode, place: ErrorPlace, message: string, hint: string): ClusterYamlFinding {
   return { code, at: place.node.at, message, hint };
 }
 
 function example(place: ErrorPlace): string {
   const [first] = place.schema.examples ?? [];
-  if (place.path === '') return FIRST_KEYS_HINT;
+  if (place.path === '') return REQUIRED_TOP_LEVEL_KEYS_HINT;
   return first === undefined ? 'Write one value.' : `For example \`${flow(first)}\`.`;
 }
 
-function unknownKey(place: ErrorPlace, key: string): SourceFinding {
+function unknownKey(place: ErrorPlace, key: string): ClusterYamlFinding {
   const at: Span = (place.node.kind === 'map' ? place.node.entries.get(key)?.key : undefined) ?? place.node.at;
   const message = `${capitalize(place.name)} has no key \`${key}\`.`;
   if (isPortOfAllFes(place.path, key)) return portOfAllFes(key, at);
@@ -159,7 +159,7 @@ const isPortOfAllFes = (owner: string, key: string): boolean =>
 export const hasSpecificUnknownKeyHint = (owner: string, key: string): boolean =>
   HINTS.has(key) || isPortOfAllFes(owner, key);
 
-function portOfAllFes(key: string, at: Span): SourceFinding {
+function portOfAllFes(key: string, at: Span): ClusterYamlFinding {
   return {
     code: 'E_PORT_PLACE',
     at,
@@ -168,7 +168,7 @@ function portOfAllFes(key: string, at: Span): SourceFinding {
   };
 }
 
-function missingKey(place: ErrorPlace, key: string): SourceFinding {
+function missingKey(place: ErrorPlace, key: string): ClusterYamlFinding {
   const [first] = schemaKeyAt(childKeyPath(place.path, key))?.examples ?? [];
   const value = first === undefined ? '…' : flow(first);
   const dash = place.path === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
@@ -194,7 +194,7 @@ const typeNames: Readonly<Record<string, string>> = {
   array: 'a list',
 };
 
-function wrongType(place: ErrorPlace): SourceFinding {
+function wrongType(place: ErrorPlace): ClusterYamlFinding {
   const types = schemaTypes(place.schema);
   const { patternErrorMessage } = place.schema;
   const wanted =
@@ -241,7 +241,7 @@ function hintForType(types: readonly string[], place: ErrorPlace): string {
   return form === undefined ? example(place) : `${example(place).replace(/\.$/, '')}: ${uncapital(form)}`;
 }
 
-function unknownValue(place: ErrorPlace): SourceFinding {
+function unknownValue(place: ErrorPlace): ClusterYamlFinding {
   const allowed = place.schema.enum ?? [];
   const value = shown(place.node);
   const near = nearestMatch(value, allowed) ?? suggestValue(place.node, place.schema);
@@ -250,7 +250,7 @@ function unknownValue(place: ErrorPlace): SourceFinding {
   return finding('E_VALUE', place, `${capitalize(place.name)} cannot be \`${value}\`.`, hint);
 }
 
-function outOfRange(place: ErrorPlace): SourceFinding {
+function outOfRange(place: ErrorPlace): ClusterYamlFinding {
   const { minimum = 0, maximum = 0 } = place.schema;
   const none = place.path.endsWith('be.count') && shown(place.node) === '0';
   return finding(

@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { FILE_START } from './span.ts';
 
 const MAX_FILE_BYTES = 1024 * 1024;
@@ -13,7 +13,7 @@ const UTF_16_SIGNATURES: readonly (readonly [name: string, RegExp])[] = [
  * Decodes cluster.yaml, and reports a file that is too large or in another encoding than UTF-8.
  * @returns the text without its byte order mark; '' if the file is too large
  */
-export function decodeClusterFile(input: string | Uint8Array): { text: string; findings: SourceFinding[] } {
+export function decodeClusterFile(input: string | Uint8Array): { text: string; findings: ClusterYamlFinding[] } {
   if (input.length > MAX_FILE_BYTES) return { text: '', findings: [tooLarge(input.length)] };
   const text = decodeText(input);
   if (typeof input === 'string') return { text, findings: [] };
@@ -49,7 +49,7 @@ function firstBadByte(bytes: Uint8Array, text: string): number | undefined {
   }
 }
 
-function tooLarge(size: number): SourceFinding {
+function tooLarge(size: number): ClusterYamlFinding {
   return {
     code: 'E_FILE_SIZE',
     at: FILE_START,
@@ -58,14 +58,14 @@ function tooLarge(size: number): SourceFinding {
   };
 }
 
-const wideEncoding: SourceFinding = {
+const wideEncoding: ClusterYamlFinding = {
   code: 'W_FILE_ENCODING',
   at: FILE_START,
   message: 'The file is saved as UTF-16, and git and GitHub cannot show changes of such a file.',
   hint: 'Save it as UTF-8; in PowerShell, write it with `Set-Content -Encoding utf8`.',
 };
 
-function notUtf8(text: string, byte: number): SourceFinding {
+function notUtf8(text: string, byte: number): ClusterYamlFinding {
   const start = Math.max(text.indexOf('\ufffd'), 0);
   return {
     code: 'E_FILE_ENCODING',

@@ -1,5 +1,5 @@
 import { isMap, isScalar, parseDocument, visit } from 'yaml';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { type CharacterName, describeCharacter } from './character-name.ts';
 import type { Span } from './span.ts';
 import { yamlTokens } from './tokens.ts';
@@ -19,7 +19,7 @@ export const EMBEDDED_FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'a
  * Finds characters that cluster.yaml may not contain. Comments, names of anchors, and the text of files may be in any
  * language.
  */
-export function checkFileCharacters(text: string): SourceFinding[] {
+export function checkFileCharacters(text: string): ClusterYamlFinding[] {
   const anywhere = matches(text, forbidden, 0);
   const found = anywhere.length > 0 ? anywhere : untilError(text, findNonAsciiCharacters(text));
   // Describe similar characters with the name of the first one, so that their messages are equal and get merged later.
@@ -123,7 +123,7 @@ function outsideOfComments(text: string): NonAsciiCharacter[] {
 const typed = (meant: string): string =>
   meant === ' ' ? 'an ordinary blank' : `\`${meant}\`${meant === ':' ? ' and a blank' : ''}`;
 
-const refuse = ({ name, meant }: CharacterName, at: Span): SourceFinding => ({
+const refuse = ({ name, meant }: CharacterName, at: Span): ClusterYamlFinding => ({
   code: 'E_FILE_CHARACTER',
   at,
   message: `This is ${name}, which cluster.yaml may not contain here.`,
@@ -134,7 +134,7 @@ const refuse = ({ name, meant }: CharacterName, at: Span): SourceFinding => ({
  * Reports a look-alike character in an environment variable. The program that reads the variable may need this very
  * character or its ASCII twin, so the user must choose.
  */
-const inVariable = (character: string, name: CharacterName, at: Span): SourceFinding => ({
+const inVariable = (character: string, name: CharacterName, at: Span): ClusterYamlFinding => ({
   ...refuse(name, at),
   hint: `Type ${typed(name.meant)} in its place. To keep it, write \`${escaped(character)}\` between double quotes.`,
 });

@@ -1,5 +1,5 @@
 import { parseDocument } from 'yaml';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { holdsSecret } from '../rules/secret-detection.ts';
 
 /** A line of block YAML. Several things can begin on it: in `  - address: 192.168.1.10`, an entry and a mapping. */
@@ -17,7 +17,7 @@ interface Line {
  * @param offset the place where the parser gave up; the mistake is in that line or in the next
  * @returns undefined if neither line has a known mistake
  */
-export function findLineMistake(text: string, offset: number): SourceFinding | undefined {
+export function findLineMistake(text: string, offset: number): ClusterYamlFinding | undefined {
   const lines = blockLines(text);
   const at = lines.findLastIndex(line => line.start <= offset);
   if (at < 0 || inBrackets(lines.slice(0, at))) return undefined;
@@ -30,7 +30,7 @@ export function findLineMistake(text: string, offset: number): SourceFinding | u
   return undefined;
 }
 
-const mistakeFinding = (line: Line, [message, hint]: NonNullable<LineMistake>): SourceFinding => ({
+const mistakeFinding = (line: Line, [message, hint]: NonNullable<LineMistake>): ClusterYamlFinding => ({
   code: 'E_YAML_SYNTAX',
   at: {
     start: line.start + (line.columns[0] ?? 0),
@@ -147,13 +147,13 @@ function wrongColumn(line: Line, above: readonly Line[], text: string): LineMist
 }
 
 /** Returns the key that a short entry of a list leaves out: `address` for `192.168.1.11`, `path` for `/disk1`. */
-export const impliedKeyOfListEntry = (text: string): string | undefined =>
+export const keyImpliedByShorthandEntry = (text: string): string | undefined =>
   /^\d+(\.\d+){3}$/.test(text) ? 'address' : /^\/\S*$/.test(text) ? 'path' : undefined;
 
 /** Finds a key below a short list entry such as `- 192.168.1.11` or `- /disk1`, which cannot have further keys. */
 function keyBelowValue(line: Line, { columns, content }: Line): LineMistake {
   const [dash = 0] = columns;
-  const key = impliedKeyOfListEntry(content);
+  const key = keyImpliedByShorthandEntry(content);
   const isBelow = line.columns.length === 1 && (line.columns[0] ?? 0) > dash && isKey.test(line.content);
   if (key === undefined || columns.length === 1 || !isBelow) return undefined;
   return [

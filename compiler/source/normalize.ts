@@ -6,7 +6,7 @@ import {
   locateInlineFileContents,
   type NonAsciiCharacter,
 } from './file-characters.ts';
-import { applyEdits, overlayEdits, relocateEdit, type Span, type TextEdit } from './span.ts';
+import { applyEdits, mapEditOffsets, mergeEditsDroppingOverlaps, type Span, type TextEdit } from './span.ts';
 import { yamlTokens } from './tokens.ts';
 
 /** cluster.yaml after look-alike characters have been replaced. */
@@ -37,11 +37,11 @@ export function normalizeSource(written: string): NormalizedSource {
     });
     if (found.length > 0) meant = applyCharacterEdits(written, [...meant.characters, ...found]);
   }
-  const pasted = pastedConfEdits(meant.text).map(one => relocateEdit(one, meant.placed));
+  const pasted = pastedConfEdits(meant.text).map(one => mapEditOffsets(one, meant.placed));
   // The edits for a pasted conf file replace any character edit that they overlap, such as a no-break space beside `=`.
-  if (pasted.length > 0) meant = applyCharacterEdits(written, overlayEdits(meant.characters, pasted));
-  const quotes = quoteFlowValues(meant.text).map(one => relocateEdit(one, meant.placed));
-  if (quotes.length > 0) meant = applyCharacterEdits(written, overlayEdits(meant.characters, quotes));
+  if (pasted.length > 0) meant = applyCharacterEdits(written, mergeEditsDroppingOverlaps(meant.characters, pasted));
+  const quotes = quoteFlowValues(meant.text).map(one => mapEditOffsets(one, meant.placed));
+  if (quotes.length > 0) meant = applyCharacterEdits(written, mergeEditsDroppingOverlaps(meant.characters, quotes));
   return meant.characters.length === 0 ? meant : sparingUserTexts(written, meant);
 }
 

@@ -1,5 +1,5 @@
 import { type Document, isAlias, isMap, isScalar, isSeq, type ParsedNode, parseAllDocuments, type YAMLMap } from 'yaml';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { checkFileCharacters } from './file-characters.ts';
 import { findLineMistake } from './line-mistakes.ts';
 import type { MapEntry, YamlNode } from './node.ts';
@@ -18,7 +18,7 @@ const MAX_SYNTAX_ERRORS = 20;
  * @param text decoded, without byte order mark
  * @returns the root, or null and the findings that say why
  */
-export function parseClusterYaml(text: string): { root: YamlNode | null; findings: SourceFinding[] } {
+export function parseClusterYaml(text: string): { root: YamlNode | null; findings: ClusterYamlFinding[] } {
   // Run these checks before parsing, because the parser would report only confusing consequences of such a mistake.
   for (const check of [checkPasteArtifacts, checkFileCharacters, checkNestingDepth]) {
     const findings = check(text);
@@ -48,7 +48,7 @@ function isEmpty(document: Document.Parsed): boolean {
   return contents === null || (isScalar(contents) && contents.value === null);
 }
 
-function errorsOf(document: Document.Parsed, text: string): SourceFinding[] {
+function errorsOf(document: Document.Parsed, text: string): ClusterYamlFinding[] {
   const head = text.slice(0, document.contents?.range[0] ?? text.length);
   const percent = head.search(/^%/m);
   if (percent >= 0) return [refusal.directiveError(percent)];
@@ -62,7 +62,7 @@ function errorsOf(document: Document.Parsed, text: string): SourceFinding[] {
 
 /** Converts the library's nodes to ours, and refuses YAML that cluster.yaml does not allow. */
 class Conversion {
-  readonly findings: SourceFinding[] = [];
+  readonly findings: ClusterYamlFinding[] = [];
   private readonly anchors = new Map<string, { node: YamlNode; size: number }>();
   private readonly text: string;
   private nodes = 0;
@@ -90,7 +90,7 @@ class Conversion {
   }
 
   /** Finds a value that swallows the next lines, which were meant to be entries but begin in the wrong column. */
-  private swallowedLine(value: ParsedNode): SourceFinding[] {
+  private swallowedLine(value: ParsedNode): ClusterYamlFinding[] {
     if (!isScalar(value) || value.type !== 'PLAIN' || this.hasSwallowed) return [];
     const [start, end] = value.range;
     const swallowed = /^-\d+\.\d+\.|\n\s*(-\s|-?\d+\.\d+\.)/.exec(this.text.slice(start, end));
@@ -200,7 +200,7 @@ const PASTE_ARTIFACTS: readonly PasteArtifact[] = [
 const lineNumber = /^\s*(\d+)(?:[:|.]|\s|$)/;
 
 /** Finds the line numbers that an editor, `cat -n` or `grep -n` shows before each line. */
-function numberedLines(lines: readonly string[]): SourceFinding[] {
+function numberedLines(lines: readonly string[]): ClusterYamlFinding[] {
   const numbers = lines.flatMap(line => (line.trim() === '' ? [] : [Number(lineNumber.exec(line)?.[1])]));
   const [first = Number.NaN] = numbers;
   const isCounted = numbers.every((number, index) => number > (numbers[index - 1] ?? first - 1));
@@ -219,11 +219,11 @@ function numberedLines(lines: readonly string[]): SourceFinding[] {
  * Reports lines that were pasted along with the file: one finding for each kind, which points to the first such line
  * and lists the others.
  */
-function checkPasteArtifacts(text: string): SourceFinding[] {
+function checkPasteArtifacts(text: string): ClusterYamlFinding[] {
   const lines = text.split(/\r?\n/);
   const numbered = numberedLines(lines);
   if (numbered.length > 0) return numbered;
-  return PASTE_ARTIFACTS.flatMap(({ line, message, hint }): SourceFinding[] => {
+  return PASTE_ARTIFACTS.flatMap(({ line, message, hint }): ClusterYamlFinding[] => {
     const numbers = lines.flatMap((content, index) => (line.test(content) ? [index + 1] : []));
     const [first] = numbers;
     if (first === undefined) return [];
@@ -253,7 +253,7 @@ const MAX_INDENT = 128;
 /**
  * Refuses nesting that no cluster.yaml needs, because a file of a million brackets would exhaust the parser's stack.
  */
-function checkNestingDepth(text: string): SourceFinding[] {
+function checkNestingDepth(text: string): ClusterYamlFinding[] {
   let lineStart = true;
   let flow = 0;
   let block = 0;
@@ -273,7 +273,7 @@ function checkNestingDepth(text: string): SourceFinding[] {
   return [];
 }
 
-function tooDeep(offset: number): SourceFinding {
+function tooDeep(offset: number): ClusterYamlFinding {
   return {
     code: 'E_YAML_DEPTH',
     at: { start: offset, end: offset + 1 },

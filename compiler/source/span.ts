@@ -37,13 +37,13 @@ export function applyEdits(text: string, edits: readonly TextEdit[]): string {
 }
 
 /** Returns the edit with `moved` applied to its offsets. */
-export function relocateEdit({ from, to, text }: TextEdit, moved: (at: Span) => Span): TextEdit {
+export function mapEditOffsets({ from, to, text }: TextEdit, moved: (at: Span) => Span): TextEdit {
   const { start, end } = moved({ start: from, end: to });
   return { from: start, to: end, text };
 }
 
 /** Merges two lists of edits in the order of the text, and drops each of `edits` that begins inside one of `larger`. */
-export const overlayEdits = (edits: readonly TextEdit[], larger: readonly TextEdit[]): TextEdit[] =>
+export const mergeEditsDroppingOverlaps = (edits: readonly TextEdit[], larger: readonly TextEdit[]): TextEdit[] =>
   [...larger, ...edits.filter(one => !larger.some(({ from, to }) => from <= one.from && one.from < to))].toSorted(
     (a, b) => a.from - b.from,
   );

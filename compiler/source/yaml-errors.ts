@@ -1,48 +1,48 @@
 import type { YAMLError } from 'yaml';
-import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { findLineMistake } from './line-mistakes.ts';
 import { FILE_START, type Span } from './span.ts';
 
 /** Messages for YAML that cluster.yaml does not allow. */
 
-export const FIRST_KEYS_HINT = 'Begin with `cluster`, `starrocks`, `master_host` and `hosts`.';
+export const REQUIRED_TOP_LEVEL_KEYS_HINT = 'Begin with `cluster`, `starrocks`, `master_host` and `hosts`.';
 
-export const emptyFileError: SourceFinding = {
+export const emptyFileError: ClusterYamlFinding = {
   code: 'E_FILE_EMPTY',
   at: FILE_START,
   message: 'The file has no content.',
-  hint: FIRST_KEYS_HINT,
+  hint: REQUIRED_TOP_LEVEL_KEYS_HINT,
 };
 
-export const secondDocumentError = (start: number): SourceFinding => ({
+export const secondDocumentError = (start: number): ClusterYamlFinding => ({
   code: 'E_YAML_DOCUMENTS',
   at: { start, end: start + 1 },
   message: 'A second YAML document begins here, but one file describes one cluster.',
   hint: 'Delete the `---` above, or move the rest into a file of its own.',
 });
 
-export const directiveError = (start: number): SourceFinding => ({
+export const directiveError = (start: number): ClusterYamlFinding => ({
   code: 'E_YAML_DIRECTIVE',
   at: { start, end: start + 1 },
   message: 'A line that begins with `%` is a YAML directive, but cluster.yaml is always YAML 1.2.',
   hint: 'Delete the line.',
 });
 
-export const tagError = (name: string, at: Span): SourceFinding => ({
+export const tagError = (name: string, at: Span): ClusterYamlFinding => ({
   code: 'E_YAML_TAG',
   at,
   message: `The value has the YAML tag \`${name.replace('tag:yaml.org,2002:', '!!')}\`, but cluster.yaml allows no tags.`,
   hint: 'Delete the tag; quote the value if it is text.',
 });
 
-export const keyNotTextError = (at: Span): SourceFinding => ({
+export const keyNotTextError = (at: Span): ClusterYamlFinding => ({
   code: 'E_YAML_KEY',
   at,
   message: 'This key is not text.',
   hint: 'Write `name: value`.',
 });
 
-export const duplicateKeyError = (name: string, first: Span, second: Span): SourceFinding => ({
+export const duplicateKeyError = (name: string, first: Span, second: Span): ClusterYamlFinding => ({
   code: 'E_DUPLICATE_KEY',
   at: second,
   message: `\`${name}\` is written twice.`,
@@ -50,14 +50,14 @@ export const duplicateKeyError = (name: string, first: Span, second: Span): Sour
   related: [{ at: first, message: 'first written here' }],
 });
 
-export const unknownAliasError = (name: string, at: Span): SourceFinding => ({
+export const unknownAliasError = (name: string, at: Span): ClusterYamlFinding => ({
   code: 'E_YAML_ALIAS',
   at,
   message: `\`*${name}\` refers to an anchor \`&${name}\` that is not complete before it.`,
   hint: 'Write the value itself, or write settings of all hosts under `defaults`.',
 });
 
-export const aliasBombError = (at: Span): SourceFinding => ({
+export const aliasBombError = (at: Span): ClusterYamlFinding => ({
   code: 'E_YAML_ALIAS',
   at,
   message: 'The aliases of the file unfold to more than a million values.',
@@ -97,7 +97,7 @@ const LINE_ERROR_CODES: ReadonlySet<string> = new Set([
  * Turns an error of the parser into a finding. It keeps the parser's words if we have none that are clearer.
  * @param text the file that the parser read
  */
-export function syntaxError(error: YAMLError, text: string): SourceFinding {
+export function syntaxError(error: YAMLError, text: string): ClusterYamlFinding {
   const [start, end] = error.pos;
   if (error.code === 'TAB_AS_INDENT' || text.charAt(start) === '\t') return tabAsIndent({ start, end: start + 1 });
   const quote = /^Missing closing (["'])/.exec(error.message)?.[1];
@@ -116,14 +116,14 @@ const unclosedBracket = [
   'Close it, or indent the lines that belong to it.',
 ] as const;
 
-const unclosedQuote = (start: number): SourceFinding => ({
+const unclosedQuote = (start: number): ClusterYamlFinding => ({
   code: 'E_YAML_SYNTAX',
   at: { start, end: start + 1 },
   message: 'The quote that opens here is never closed.',
   hint: 'Close it at the end of the value.',
 });
 
-const tabAsIndent = (at: Span): SourceFinding => ({
+const tabAsIndent = (at: Span): ClusterYamlFinding => ({
   code: 'E_YAML_TAB',
   at,
   message: 'The line is indented with a tab, which YAML does not allow.',

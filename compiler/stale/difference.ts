@@ -1,4 +1,4 @@
-import { hostFolder } from '../contract/address.ts';
+import { generatedHostFolderPath } from '../contract/address.ts';
 import { parseJson } from '../contract/read-cluster-json.ts';
 import { jsonField, jsonList } from '../contract/unchecked-json.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
@@ -9,7 +9,7 @@ import { MONITORING_PATHS } from '../monitoring/standalone-files.ts';
 /**
  * A file found on disk in generated/. `text` is null unless it is a regular file at a path that the compiler writes.
  */
-export interface FoundFile {
+export interface GeneratedFileOnDisk {
   readonly text: string | null;
   readonly mode: '0644' | '0755';
 }
@@ -40,7 +40,7 @@ export interface FileDifference {
  */
 export function compareWithCompiled(
   compiled: ReadonlyMap<string, EmittedFile>,
-  found: ReadonlyMap<string, FoundFile>,
+  found: ReadonlyMap<string, GeneratedFileOnDisk>,
   written: ReadonlyMap<string, string | null>,
 ): FileDifference[] {
   const folders = new Set([...compiled.keys()].flatMap(foldersOf));
@@ -60,7 +60,7 @@ export function compareWithCompiled(
 
 function kindOfFile(
   file: EmittedFile,
-  found: FoundFile,
+  found: GeneratedFileOnDisk,
   written: string | null | undefined,
 ): FileDifference['kind'] | null {
   if (found.text === file.text) return found.mode === file.mode ? null : 'mode';
@@ -90,7 +90,7 @@ export function filesOfLastCompile(previous: string | null): ReadonlyMap<string,
     for (const file of jsonList(host, 'files')) {
       const digest = jsonField(file, 'sha256');
       files.set(
-        `${hostFolder(String(jsonField(host, 'address')))}/${jsonField(file, 'path')}`,
+        `${generatedHostFolderPath(String(jsonField(host, 'address')))}/${jsonField(file, 'path')}`,
         typeof digest === 'string' ? digest : null,
       );
     }

@@ -2,7 +2,7 @@ import { createTwoFilesPatch, FILE_HEADERS_ONLY, OMIT_HEADERS } from 'diff';
 import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
 import { plural } from '../diagnostics/wording.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
-import type { FileDifference, FoundFile } from './difference.ts';
+import type { FileDifference, GeneratedFileOnDisk } from './difference.ts';
 
 const sentences: Readonly<Record<FileDifference['kind'], string>> = {
   missing: 'is missing',
@@ -18,7 +18,7 @@ const sentences: Readonly<Record<FileDifference['kind'], string>> = {
 export function renderStaleFiles(
   differences: readonly FileDifference[],
   compiled: ReadonlyMap<string, EmittedFile>,
-  found: ReadonlyMap<string, FoundFile>,
+  found: ReadonlyMap<string, GeneratedFileOnDisk>,
   name: { readonly out: string; readonly cluster: string },
 ): string {
   const blocks = differences.map(difference => {
@@ -32,7 +32,7 @@ function unifiedDiff(
   path: string,
   { path: key, kind }: FileDifference,
   compiled: ReadonlyMap<string, EmittedFile>,
-  found: ReadonlyMap<string, FoundFile>,
+  found: ReadonlyMap<string, GeneratedFileOnDisk>,
 ): string {
   const fresh = compiled.get(key);
   const there = found.get(key);
@@ -83,7 +83,7 @@ export function gitPatch(
   folder: string,
   differences: readonly FileDifference[],
   compiled: ReadonlyMap<string, EmittedFile>,
-  found: ReadonlyMap<string, FoundFile>,
+  found: ReadonlyMap<string, GeneratedFileOnDisk>,
 ): string {
   return differences
     .filter(({ kind }) => kind !== 'foreign' && kind !== 'in the way')
@@ -93,7 +93,7 @@ export function gitPatch(
 
 const gitMode = (file: { readonly mode: '0644' | '0755' }): string => `10${file.mode}`;
 
-function filePatch(path: string, old: FoundFile | undefined, fresh: EmittedFile | undefined): string {
+function filePatch(path: string, old: GeneratedFileOnDisk | undefined, fresh: EmittedFile | undefined): string {
   const head = [`diff --git a/${path} b/${path}`];
   if (old === undefined && fresh !== undefined) head.push(`new file mode ${gitMode(fresh)}`);
   if (old !== undefined && fresh === undefined) head.push(`deleted file mode ${gitMode(old)}`);

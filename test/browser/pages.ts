@@ -3,10 +3,10 @@ import { reviewChange } from '#deploy/planner/review/review.ts';
 import { checkSummary } from '#deploy/report/check-summary.ts';
 import { driftIssue } from '#deploy/report/drift-issue.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
-import { plannedStep } from '#deploy/report/phases.ts';
+import { toPlannedStepReport } from '#deploy/report/phases.ts';
 import { planComment } from '#deploy/report/plan-comment.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { updatePullRequestBody } from '#deploy/report/update-pull-request.ts';
+import { selfUpdatePullRequestBody } from '#deploy/report/update-pull-request.ts';
 import { sides, three, yaml } from '../unit/planner/review/sides.ts';
 import { report } from '../unit/report/sample.ts';
 
@@ -88,7 +88,7 @@ const failed: RunReport = report({
 });
 
 const big = reviewChange(sides(yaml(thirty), yaml(thirty, conf)));
-const bigWaves = big.waves.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) }));
+const bigWaves = big.waves.map(wave => ({ ...wave, steps: wave.steps.map(toPlannedStepReport) }));
 
 /** A rollout over thirty BEs, of which the thirteenth did not come back. */
 const failedOfThirty: RunReport = report({
@@ -180,7 +180,7 @@ export const pages = {
   'thirty hosts': plan(yaml(thirty), yaml(thirty, conf)),
   'thirty hosts upgraded': plan(yaml(thirty), yaml(thirty).replace('3.3.18', '3.4.10')),
   'thirty hosts refused': plan(yaml(thirty), yaml(thirty, 'defaults: { ports: { heartbeat_service_port: 19050 } }\n')),
-  'update of the program': updatePullRequestBody({
+  'update of the program': selfUpdatePullRequestBody({
     from: '0.2.0',
     to: '0.3.0',
     source: 'acme/starrocks-ha',

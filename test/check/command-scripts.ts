@@ -1,7 +1,7 @@
 /** The npm scripts of the commands: in package.json, in the repository of a cluster, and in the manual. */
 import type { CommandGroup } from '#deploy/cli/command.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
-import { commandScripts } from '#deploy/features/install/owner-files.ts';
+import { npmScriptsForCommands } from '#deploy/features/install/owner-files.ts';
 import { code, table } from './markdown-table.ts';
 
 export const SCRIPT_NAMES = '.github/actions/deploy/src/features/install/script-names.json';
@@ -21,7 +21,10 @@ export function withCommandScripts(text: string): string {
   const taken = others.filter(([name]) => names.includes(name)).map(([name]) => name);
   if (taken.length > 0)
     throw new Error(`package.json uses the name of a command for another script: ${taken.join(', ')}`);
-  return json({ ...manifest, scripts: { ...commandScripts(FROM_SOURCES, names), ...Object.fromEntries(others) } });
+  return json({
+    ...manifest,
+    scripts: { ...npmScriptsForCommands(FROM_SOURCES, names), ...Object.fromEntries(others) },
+  });
 }
 
 const rowsOf = (group: CommandGroup): string[][] =>

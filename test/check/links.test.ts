@@ -2,7 +2,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { lexer, type Tokens, walkTokens } from 'marked';
 import { describe, expect, it } from 'vitest';
-import { MANUAL_INDEX } from '#deploy/features/install/manual.ts';
+import { MANUAL_INDEX_PATH } from '#deploy/features/install/manual.ts';
 import { headingSlugs } from './heading-slugs.ts';
 import { manualPages } from './manual-pages.ts';
 import { pageTexts, READMES } from './readme-keys.ts';
@@ -37,7 +37,7 @@ describe('links', () => {
     expect(linksOf('README.md')).toEqual(expect.arrayContaining(READMES.filter(page => page !== 'README.md')));
   });
 
-  it.each(['README.md', MANUAL_INDEX])('lead from %s to every page of the manual in two clicks', start => {
+  it.each(['README.md', MANUAL_INDEX_PATH])('lead from %s to every page of the manual in two clicks', start => {
     const pagesAfter = (page: string): string[] =>
       linksOf(page)
         .map(href => join(dirname(page), href.replace(/#.*/, '')))

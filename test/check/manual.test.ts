@@ -1,21 +1,23 @@
 import { readFileSync, statSync } from 'node:fs';
 import { lexer } from 'marked';
 import { describe, expect, it } from 'vitest';
-import { MANUAL_INDEX, MANUAL_PAGES, withMovedPageRedirects } from '#deploy/features/install/manual.ts';
-import { bundledRelease } from '#deploy/features/install/program-files.ts';
+import { MANUAL_INDEX_PATH, MANUAL_PAGES, withMovedPageRedirects } from '#deploy/features/install/manual.ts';
+import { bundledReleaseFiles } from '#deploy/features/install/program-files.ts';
 import { planUpdate } from '#deploy/features/install/repository-update.ts';
 import { headingSlugs } from './heading-slugs.ts';
 import { manualPages } from './manual-pages.ts';
 import { sourcesWithoutComments } from './sources.ts';
 
-const release = bundledRelease('');
+const release = bundledReleaseFiles('');
 
-it.each(['README.md', MANUAL_INDEX, ...manualPages()])('%s has at most about 10 kB: split it by topic', page => {
+it.each(['README.md', MANUAL_INDEX_PATH, ...manualPages()])('%s has at most about 10 kB: split it by topic', page => {
   expect(statSync(page).size).toBeLessThan(10_500);
 });
 
 it('a cluster gets every page at the same path: add a new one to features/install/manual.ts', () => {
-  const pages = Object.fromEntries([MANUAL_INDEX, ...manualPages()].map(page => [page, readFileSync(page, 'utf8')]));
+  const pages = Object.fromEntries(
+    [MANUAL_INDEX_PATH, ...manualPages()].map(page => [page, readFileSync(page, 'utf8')]),
+  );
   expect(Object.keys(MANUAL_PAGES).toSorted()).toEqual(Object.keys(pages).toSorted());
   expect(release.action).toMatchObject(pages);
 });
@@ -48,7 +50,7 @@ describe('the README that release 0.2.0 or 0.3.0 wrote for a cluster', () => {
 
   it.each(['prepare-machines', 'backups', 'bring-data-back', 'another-password-for-root', 'repair'])(
     'still finds #%s in the index',
-    id => expect(release.action[MANUAL_INDEX]).toContain(`<a id="${id}"></a>`),
+    id => expect(release.action[MANUAL_INDEX_PATH]).toContain(`<a id="${id}"></a>`),
   );
 
   it('finds the way to each moved page after an update', () => {

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { editorSchema } from '#compiler/forms/editor-schema.ts';
-import { MANUAL_FOLDER, MANUAL_INDEX } from '#deploy/features/install/manual.ts';
+import { MANUAL_FOLDER, MANUAL_INDEX_PATH } from '#deploy/features/install/manual.ts';
 import { createUserStatements } from '#deploy/remote/starrocks/deploy-user.ts';
 import { misjudged } from '../unit/compiler/front/edits.ts';
 import { inputsTable, outputsTable } from './action-tables.ts';
@@ -24,7 +24,7 @@ import { verbsTable, withChoices, withModes } from './verbs-table.ts';
 export const READMES = [
   'README.md',
   'compiler/README.md',
-  MANUAL_INDEX,
+  MANUAL_INDEX_PATH,
   '.github/actions/deploy/src/README.md',
   '.github/workflows/README.md',
   'test/README.md',

@@ -1,5 +1,5 @@
 import { compareReleases, isAtLeast } from '#compiler/releases/compare.ts';
-import { DOWNGRADE_FLOORS, OLDEST_TESTED_SERIES, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
+import { DOWNGRADE_LIMITS, OLDEST_TESTED_SERIES, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { table } from './markdown-table.ts';
 
 /** Series that were tried, the newest first. */
@@ -9,7 +9,7 @@ export function releasesTable(): string {
     ['series', 'newest patch', 'fixes', 'from it back to'],
     tried.map(({ name, newest, date, maintained }) => {
       const before = RELEASE_SERIES[RELEASE_SERIES.findIndex(series => series.name === name) - 1]?.name ?? '';
-      const floors = DOWNGRADE_FLOORS.filter(floor => isAtLeast(newest, floor.since) && floor.into === before);
+      const floors = DOWNGRADE_LIMITS.filter(floor => isAtLeast(newest, floor.since) && floor.into === before);
       const lowest = floors
         .map(floor => floor.lowest)
         .sort(compareReleases)

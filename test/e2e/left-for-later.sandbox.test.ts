@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
-import { runLog } from '#deploy/report/run-log.ts';
+import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { hasChanges } from '#deploy/report/verdict.ts';
 import { codesOf, column, laterOf, problemsOf, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
@@ -32,7 +32,7 @@ describe('a cluster with two replicas of each tablet', () => {
     expect(titlesOf(report)).toContain(`start starrocks-be on ${stopped.address}`);
     expect(await cluster.touchedSince(before)).toEqual([`${stopped.address} starrocks-be`]);
     expect(laterOf(report)).toEqual(later(0, 1));
-    expect(runLog(report, 'never')).toContain('Write `allow_outage: true` into cluster.yaml');
+    expect(renderRunAsPlainText(report, 'never')).toContain('Write `allow_outage: true` into cluster.yaml');
     expect([0, 1, 2].map(index => confOf(index).includes('25'))).toEqual([false, false, true]);
   });
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
-import { runVerb, type VerbInput } from '#deploy/features/dispatch.ts';
+import { type ClusterCommandInput, dispatchClusterCommand } from '#deploy/features/dispatch.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { ProgressCallback } from '#deploy/run/contract.ts';
 import { prepareRun, type RunInput } from '#deploy/run/prepare-run.ts';
@@ -61,11 +61,11 @@ export class Project {
 
   async run(
     mode: RunInput['mode'],
-    input: Partial<VerbInput> = {},
+    input: Partial<ClusterCommandInput> = {},
     onProgress: ProgressCallback = () => undefined,
     signal: AbortSignal = new AbortController().signal,
   ): Promise<RunReport> {
-    return runVerb(this.#input(mode, input), { env: this.env, onProgress, signal });
+    return dispatchClusterCommand(this.#input(mode, input), { env: this.env, onProgress, signal });
   }
 
   /** Brings something back from the newest backup. */
@@ -83,7 +83,7 @@ export class Project {
     return prepareRun(this.#input(mode, input), this.env, onProgress, signal);
   }
 
-  #input(mode: RunInput['mode'], input: Partial<VerbInput>): VerbInput {
+  #input(mode: RunInput['mode'], input: Partial<ClusterCommandInput>): ClusterCommandInput {
     return {
       mode,
       generated: this.generated,

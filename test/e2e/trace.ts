@@ -5,7 +5,7 @@ import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { findRemovedLocationLabels } from '#deploy/remote/repository/earlier-settings.ts';
-import { findLeavingHosts } from '#deploy/remote/repository/leaving-hosts.ts';
+import { findHostsAwaitingRemoval } from '#deploy/remote/repository/leaving-hosts.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
 import { executeRun } from '#deploy/run/run.ts';
@@ -85,7 +85,7 @@ async function lookAtAll(options: RunOptions, again = 3): Promise<World> {
     const seen = await machines.connect();
     if (again > 0 && Object.values(seen.hosts).some(answer => !answer.known)) return lookAtAll(options, again - 1);
     const old_locations = await findRemovedLocationLabels(options.generated, options.desired.cluster, seen);
-    const leaving = await findLeavingHosts(options.generated, options.desired.cluster, seen);
+    const leaving = await findHostsAwaitingRemoval(options.generated, options.desired.cluster, seen);
     return await machines.follow({ ...seen, old_locations }, leaving);
   } finally {
     await machines.close();

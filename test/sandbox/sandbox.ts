@@ -18,7 +18,7 @@ import {
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { FIX_SCRIPT_NAME } from '#deploy/remote/machine/make-change.ts';
+import { MACHINE_FIX_PROCESS_NAME } from '#deploy/remote/machine/make-change.ts';
 import { buildStandIn, type StandInBundles } from '../stand-in/build.ts';
 import { installClients, installKind } from '../stand-in/install.ts';
 import { makeBare, programsOfChanges } from './bare-machine.ts';
@@ -324,7 +324,8 @@ export class Sandbox {
       port: SSH_PORT,
       hostKey: hostKey.private,
       clientKey: this.#publicKey,
-      env: command => (command.includes(FIX_SCRIPT_NAME) ? { ...common, PATH: changes, CHANGE_PATH: changes } : common),
+      env: command =>
+        command.includes(MACHINE_FIX_PROCESS_NAME) ? { ...common, PATH: changes, CHANGE_PATH: changes } : common,
       folder,
       ...(this.#options.named && { addresses: this.#names }),
       ...(this.#options.tap === undefined ? {} : { tap: this.#options.tap(address) }),

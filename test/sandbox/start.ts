@@ -4,20 +4,20 @@
  */
 import { styleText } from 'node:util';
 import { Command } from 'commander';
-import { argumentsWithNpmFlags } from '#compiler/command/npm-flags.ts';
+import { processArgsWithSwallowedNpmFlags } from '#compiler/command/npm-flags.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { nodeTable } from '#deploy/report/node-table.ts';
 import { problemText } from '#deploy/report/note-log.ts';
-import { liveProgress, type ProgressView, plainProgress } from '#deploy/report/progress.ts';
+import { createLiveProgressView, createLogProgressView, type ProgressView } from '#deploy/report/progress.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { runVerdict } from '#deploy/report/verdict.ts';
+import { runResultSentence } from '#deploy/report/verdict.ts';
 import { trackProgress } from '#deploy/run/track-progress.ts';
 import { Project } from '../e2e/project.ts';
 import { freePlace, Sandbox } from './sandbox.ts';
 
 const program = new Command('start').option('--keep', 'leave the cluster up until Ctrl-C');
-const { keep } = program.parse(argumentsWithNpmFlags(program), { from: 'user' }).opts<{ keep?: boolean }>();
+const { keep } = program.parse(processArgsWithSwallowedNpmFlags(program), { from: 'user' }).opts<{ keep?: boolean }>();
 const { stdout } = process;
 const colour = stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
 const write = (text: string) => void stdout.write(text);
@@ -26,9 +26,9 @@ const heading = (text: string) => write(`\n${colour === 'always' ? styleText('bo
 const room = () => ({ columns: stdout.isTTY ? stdout.columns || 80 : Number.POSITIVE_INFINITY, wide: false });
 
 function view(): ProgressView {
-  if (!stdout.isTTY) return plainProgress({ write });
+  if (!stdout.isTTY) return createLogProgressView({ write });
   const size = () => ({ columns: stdout.columns ?? 80, rows: stdout.rows ?? 24 });
-  return liveProgress({ write, size, now: () => performance.now(), colour });
+  return createLiveProgressView({ write, size, now: () => performance.now(), colour });
 }
 
 async function deploy(project: Project): Promise<RunReport> {
@@ -51,7 +51,7 @@ async function deploy(project: Project): Promise<RunReport> {
       tell(event);
     });
     progress.done();
-    write(`${runVerdict(report)}\n`);
+    write(`${runResultSentence(report)}\n`);
     for (const problem of report.problems) write(`${problemText(problem, colour)}\n`);
     if (report.outcome !== 'changed')
       throw new Error(

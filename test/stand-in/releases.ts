@@ -1,5 +1,5 @@
 import { seriesOf } from '#compiler/releases/compare.ts';
-import { DOWNGRADE_FLOORS, FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
+import { DOWNGRADE_LIMITS, FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { isAtLeast } from './process/release.ts';
 
 /**
@@ -7,7 +7,7 @@ import { isAtLeast } from './process/release.ts';
  * on those of all other FEs. 3.5.0 dropped the old format (GlobalStateMgr.saveImage).
  */
 export function imageFolders(release: string): readonly string[] {
-  if (isAtLeast(release, FIRST_RELEASE_WITH.imageInV2Only)) return ['v2'];
+  if (isAtLeast(release, FIRST_RELEASE_BY_FEATURE.imageInV2Only)) return ['v2'];
   return isAtLeast(release, '3.3.3') ? ['', 'v2'] : [''];
 }
 
@@ -53,13 +53,13 @@ export const knowsOperation = (release: string, type: number): boolean =>
 
 /** Returns whether an FE of this release can read the metadata of a leader of `writer` (release notes, downgrade). */
 export const readsMetadataOf = (release: string, writer: string): boolean =>
-  DOWNGRADE_FLOORS.every(
+  DOWNGRADE_LIMITS.every(
     ({ since, into, lowest }) => !isAtLeast(writer, since) || seriesOf(release) !== into || isAtLeast(release, lowest),
   );
 
 /** 4.1 prints the times of rows in its own zone and ignores the session's (SHOW FRONTENDS, BACKENDS, COMPUTE NODES). */
 export const zoneOfRows = (release: string, session: string): string =>
-  isAtLeast(release, FIRST_RELEASE_WITH.timesInUtc8) ? 'Asia/Shanghai' : session;
+  isAtLeast(release, FIRST_RELEASE_BY_FEATURE.timesInUtc8) ? 'Asia/Shanghai' : session;
 
 /**
  * Returns whether heartbeats say if a node is registered as a BE or as a compute node, and nodes of the other kind refuse
@@ -92,4 +92,7 @@ export const probesAskForLogin = (release: string): boolean => isAtLeast(release
  * version twice.
  */
 export const endsGracefully = (release: string, role: 'leader' | 'other'): boolean =>
-  isAtLeast(release, role === 'leader' ? FIRST_RELEASE_WITH.leaderDrains : FIRST_RELEASE_WITH.followerDrains);
+  isAtLeast(
+    release,
+    role === 'leader' ? FIRST_RELEASE_BY_FEATURE.leaderDrains : FIRST_RELEASE_BY_FEATURE.followerDrains,
+  );

@@ -1,28 +1,37 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type GroundTruth, injectFault, possibleFaults, type SimulatedFault } from '#deploy/planner/prove/fault.ts';
+import {
+  injectFault,
+  possibleFaults,
+  type SimulatedClusterState,
+  type SimulatedFault,
+} from '#deploy/planner/prove/fault.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
 import { newBackendRow, updateFeData, updateMachine } from '#deploy/planner/world/build-world.ts';
 import { majority } from '#deploy/planner/world/gates.ts';
 import { isStoragePath, nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import {
-  type ClusterRows,
+  type ClusterStatusRows,
   type Container,
-  containerAt,
   type FeData,
-  known,
+  findNodeContainer,
+  knownValue,
   type LostFolder,
   nodeKey,
   type ObservedMachine,
   UPGRADE_SETTING_NAMES,
   type UpgradeSettings,
-  unknown,
+  unknownWithReason,
   type World,
 } from '#deploy/planner/world/world.ts';
 import { addedAgain } from '../unit/planner/plan/worlds.ts';
 import type { Damage } from './recipe.ts';
 
 /** Returns the world after the damage; unchanged if the damage is not possible there. */
-export function damaged(desired: ClusterJson, truth: GroundTruth, { kind, at }: Damage): GroundTruth {
+export function damaged(
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+  { kind, at }: Damage,
+): SimulatedClusterState {
   switch (kind) {
     case 'crash':
     case 'host-down':
@@ -92,7 +101,7 @@ export function damaged(desired: ClusterJson, truth: GroundTruth, { kind, at }: 
     case 'answer-lost':
       return onContainer(truth, at, (world, host, service) => ({
         ...world,
-        answers: { ...world.answers, [nodeKey(host, service)]: unknown('the answer was lost') },
+        answers: { ...world.answers, [nodeKey(host, service)]: unknownWithReason('the answer was lost') },
       }));
     case 'power-cut':
       return { ...truth, world: withoutPower(truth.world, at) };
@@ -128,7 +137,7 @@ export function damaged(desired: ClusterJson, truth: GroundTruth, { kind, at }: 
           ? world
           : {
               ...updateMachine(world, host, machine => inState(machine, service, 'exited')),
-              answers: { ...world.answers, [nodeKey(host, service)]: known(false) },
+              answers: { ...world.answers, [nodeKey(host, service)]: knownValue(false) },
             },
       );
     case 'settings-declined':
@@ -166,7 +175,11 @@ const pick = <T>(all: readonly T[], at: number): T | null => (all.length === 0 ?
 const machinesOf = (world: World): (readonly [string, ObservedMachine])[] =>
   Object.entries(world.hosts).flatMap(([host, answer]) => (answer.known ? [[host, answer.value] as const] : []));
 
-function onFrontend(truth: GroundTruth, at: number, change: (world: World, host: string) => World): GroundTruth {
+function onFrontend(
+  truth: SimulatedClusterState,
+  at: number,
+  change: (world: World, host: string) => World,
+): SimulatedClusterState {
   const found = pick(
     machinesOf(truth.world).filter(([, machine]) => machine.fe.meta === 'whole'),
     at,
@@ -175,10 +188,10 @@ function onFrontend(truth: GroundTruth, at: number, change: (world: World, host:
 }
 
 function onContainer(
-  truth: GroundTruth,
+  truth: SimulatedClusterState,
   at: number,
   change: (world: World, host: string, service: string) => World,
-): GroundTruth {
+): SimulatedClusterState {
   const all = machinesOf(truth.world).flatMap(([host, machine]) =>
     machine.containers.map(one => [host, one.service] as const),
   );
@@ -186,9 +199,12 @@ function onContainer(
   return found === null ? truth : { ...truth, world: change(truth.world, ...found) };
 }
 
-function onRows(truth: GroundTruth, change: (rows: ClusterRows) => ClusterRows): GroundTruth {
+function onRows(
+  truth: SimulatedClusterState,
+  change: (rows: ClusterStatusRows) => ClusterStatusRows,
+): SimulatedClusterState {
   const { cluster } = truth.world;
-  return cluster.known ? { ...truth, world: { ...truth.world, cluster: known(change(cluster.value)) } } : truth;
+  return cluster.known ? { ...truth, world: { ...truth.world, cluster: knownValue(change(cluster.value)) } } : truth;
 }
 
 const inState = (machine: ObservedMachine, service: string, state: Container['state']): ObservedMachine => ({
@@ -200,7 +216,7 @@ const inState = (machine: ObservedMachine, service: string, state: Container['st
 const declined = (desired: ClusterJson, world: World): World =>
   desired.hosts
     .flatMap(host => nodeServicesOf(host).map(({ name, digest }) => ({ host: host.address, name, digest })))
-    .filter(({ host, name }) => containerAt(world.hosts, nodeKey(host, name)) !== undefined)
+    .filter(({ host, name }) => findNodeContainer(world.hosts, nodeKey(host, name)) !== undefined)
     .reduce(
       (at, { host, name, digest }) =>
         updateMachine(at, host, machine => ({
@@ -210,7 +226,7 @@ const declined = (desired: ClusterJson, world: World): World =>
       world,
     );
 
-function frontendAddedAgain(truth: GroundTruth, at: number): GroundTruth {
+function frontendAddedAgain(truth: SimulatedClusterState, at: number): SimulatedClusterState {
   const { cluster } = truth.world;
   const row = cluster.known
     ? pick(
@@ -239,7 +255,11 @@ const sick = (machine: ObservedMachine, service: string): ObservedMachine => ({
 
 /** Plays machines whose BEs have no tablets on any disk. Disks that only cluster.yaml names are not observed. */
 /** Somebody has named a folder on another disk, and has not mounted that disk. */
-export function newDiskUnmounted({ hosts }: ClusterJson, truth: GroundTruth, at: number): GroundTruth {
+export function newDiskUnmounted(
+  { hosts }: ClusterJson,
+  truth: SimulatedClusterState,
+  at: number,
+): SimulatedClusterState {
   const machines = new Map(machinesOf(truth.world));
   const lacking = hosts.flatMap(({ address, fe, be }) => {
     const used = new Set(machines.get(address)?.containers.flatMap(({ mounts }) => Object.values(mounts)));
@@ -291,12 +311,12 @@ function replaced(world: World, host: string, service: string): World {
   const rows = lost.cluster.value;
   // On a machine with two BEs this changes both, because only cluster.json knows which row belongs to which.
   const backends = rows.backends.map(row => (row.host === host && !row.alive ? { ...row, tablet_num: 0 } : row));
-  return { ...lost, cluster: known({ ...rows, backends }) };
+  return { ...lost, cluster: knownValue({ ...rows, backends }) };
 }
 
 /** Plays a node that answers nobody. The leader has noticed it; if the node itself led, it leads no more. */
 export function quiet(world: World, host: string, service: string): World {
-  const answers = { ...world.answers, [nodeKey(host, service)]: known(false) };
+  const answers = { ...world.answers, [nodeKey(host, service)]: knownValue(false) };
   if (!world.cluster.known) return { ...world, answers };
   const rows = world.cluster.value;
   if (service !== 'starrocks-fe') {
@@ -307,14 +327,14 @@ export function quiet(world: World, host: string, service: string): World {
     const backends = rows.backends.map(row =>
       row.host === host && ports.includes(row.heartbeat_port) ? { ...row, alive: false } : row,
     );
-    return { ...world, answers, cluster: known({ ...rows, backends }) };
+    return { ...world, answers, cluster: knownValue({ ...rows, backends }) };
   }
   const frontends = rows.frontends.map(row => (row.host === host ? { ...row, alive: false } : row));
   const voters = frontends.filter(row => row.role !== 'OBSERVER' && row.last_heartbeat !== null);
   const up = voters.filter(row => row.alive && row.join);
   const [leader] = rows.leader === host ? up : [frontends.find(row => row.host === rows.leader)];
   if (up.length < majority(voters.length) || leader === undefined) {
-    return { ...world, answers, cluster: unknown('no majority of followers is up') };
+    return { ...world, answers, cluster: unknownWithReason('no majority of followers is up') };
   }
   const elected = frontends.map(row =>
     row === leader
@@ -323,17 +343,17 @@ export function quiet(world: World, host: string, service: string): World {
         ? { ...row, role: 'FOLLOWER' as const }
         : row,
   );
-  return { ...world, answers, cluster: known({ ...rows, leader: leader.host, frontends: elected }) };
+  return { ...world, answers, cluster: knownValue({ ...rows, leader: leader.host, frontends: elected }) };
 }
 
 /** Plays a machine that cannot be reached; the leader's rows about its nodes stay. */
-function unreachable({ world, away }: GroundTruth, at: number): GroundTruth {
+function unreachable({ world, away }: SimulatedClusterState, at: number): SimulatedClusterState {
   const found = pick(machinesOf(world), at);
   if (found === null) return { world, away };
   const [host, machine] = found;
   const silent = Object.keys(world.answers).filter(key => key.startsWith(`${host}/`));
-  const answers = Object.fromEntries(silent.map(key => [key, unknown('its machine does not answer')]));
-  const hosts = { ...world.hosts, [host]: unknown('it does not answer') };
+  const answers = Object.fromEntries(silent.map(key => [key, unknownWithReason('its machine does not answer')]));
+  const hosts = { ...world.hosts, [host]: unknownWithReason('it does not answer') };
   return {
     world: { ...world, hosts, answers: { ...world.answers, ...answers } },
     away: { ...away, [host]: machine },

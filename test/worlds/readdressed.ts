@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
-import { known, nodeKey, unknown, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, nodeKey, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import { stopped } from '../unit/planner/plan/worlds.ts';
 
 /** Gives every second machine whose address the edits changed that address, with all that is on it. */
@@ -25,13 +25,13 @@ function movedTo({ address }: CompiledHost, old: CompiledHost, world: World): Wo
   const machine = still.hosts[old.address];
   if (machine?.known !== true) return world;
   const texts = Object.fromEntries(nodeServicesOf(old).map(({ name }) => [`${name}.env`, `HOST_IP=${old.address}\n`]));
-  const silent = nodeServicesOf(old).map(({ name }) => [nodeKey(address, name), known(false)] as const);
+  const silent = nodeServicesOf(old).map(({ name }) => [nodeKey(address, name), knownValue(false)] as const);
   return {
     ...still,
     hosts: {
       ...still.hosts,
-      [old.address]: unknown('no route'),
-      [address]: known({ ...machine.value, files: {}, texts }),
+      [old.address]: unknownWithReason('no route'),
+      [address]: knownValue({ ...machine.value, files: {}, texts }),
     },
     answers: { ...still.answers, ...Object.fromEntries(silent) },
   };

@@ -1,10 +1,10 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import type { GroundTruth } from '#deploy/planner/prove/fault.ts';
+import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
-import { afterOperation, type Operation } from '#deploy/planner/world/operation.ts';
-import { type BackendRow, isBackendAt, known, nodeKey, type World } from '#deploy/planner/world/world.ts';
+import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
+import { type BackendRow, isBackendAt, knownValue, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { undone } from './undone.ts';
 
 /** One change of one node, without any order. */
@@ -27,7 +27,7 @@ interface Place {
 export function safePath(
   desired: ClusterJson,
   was: ClusterJson,
-  truth: GroundTruth,
+  truth: SimulatedClusterState,
   places: number,
 ): readonly string[] | null {
   if (leavesUnseen(truth.world)) return null;
@@ -44,7 +44,7 @@ export function safePath(
       if (!here.world.cluster.known && stopsSomething(move, here.world)) continue;
       if (invariantViolations(desired, { ...truth, world: here.world }, [asStep(move)]).length > 0) continue;
       let world = here.world;
-      for (const operation of move.operations) world = afterOperation(operation, desired, world);
+      for (const operation of move.operations) world = worldAfterOperation(operation, desired, world);
       world = worldAfterHeartbeats(desired, world);
       const key = stateKey(desired, { ...truth, world });
       if (seen.has(key)) continue;
@@ -70,7 +70,7 @@ function pessimistic(world: World): World {
   const seen = (row: { readonly host: string }) => world.hosts[row.host]?.known === true;
   return {
     ...world,
-    cluster: known({
+    cluster: knownValue({
       ...rows,
       frontends: rows.frontends.map(row => (seen(row) ? row : { ...row, alive: false })),
       backends: rows.backends.map(row => (seen(row) ? row : { ...row, alive: false })),
@@ -92,7 +92,7 @@ function keepingTablets(desired: ClusterJson, world: World): World {
   return draining
     .filter(named)
     .map(row => statement('cancelDecommission', row.host, row.heartbeat_port))
-    .reduce((at, operation) => afterOperation(operation, desired, at), world);
+    .reduce((at, operation) => worldAfterOperation(operation, desired, at), world);
 }
 
 /** Without a leader, nobody knows whether a running node is needed. */

@@ -1,4 +1,4 @@
-import type { Wave } from '#deploy/planner/plan/plan.ts';
+import type { ParallelStepWave } from '#deploy/planner/plan/plan.ts';
 import { staleFiles } from '#deploy/planner/world/cluster-view.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
@@ -7,7 +7,7 @@ import type { Triple } from './triple.ts';
 /** The parts of a plan that show which situation it is for. */
 export interface Met {
   readonly triple: Triple;
-  readonly waves: readonly Wave[];
+  readonly waves: readonly ParallelStepWave[];
   readonly codes: ReadonlySet<string>;
   readonly draining: boolean;
 }

@@ -2,13 +2,17 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
-import type { GroundTruth } from '#deploy/planner/prove/fault.ts';
+import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { removedServicesByHost } from '#deploy/planner/review/assumed-world.ts';
 import { worldAfterHeartbeats, worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
-import { buildView, FULL_DEPLOY, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
-import { afterOperation, operationOutcomes, rememberOperation } from '#deploy/planner/world/operation.ts';
+import { buildView, FULL_DEPLOY, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
+import {
+  operationOutcomes,
+  recordOperationInRunProgress,
+  worldAfterOperation,
+} from '#deploy/planner/world/operation.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
-import { containerAt, known, nodeKey, unknown, type World } from '#deploy/planner/world/world.ts';
+import { findNodeContainer, knownValue, nodeKey, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import { emptyMachine, emptyWorld } from '../unit/planner/plan/worlds.ts';
 import { damaged, newDiskUnmounted } from './damaged.ts';
 import { declared } from './declared.ts';
@@ -20,7 +24,7 @@ export interface Triple {
   /** The compiled cluster.yaml from before the edits. */
   readonly was: ClusterJson;
   readonly desired: ClusterJson;
-  readonly truth: GroundTruth;
+  readonly truth: SimulatedClusterState;
   /** True if an earlier run was killed. */
   readonly halfDone: boolean;
 }
@@ -34,7 +38,7 @@ export function triple(recipe: Recipe): Triple {
     const world = inMaintenance(now, emptyWorld(now));
     return { was: now, desired: now, truth: { world, away: {} }, halfDone: false };
   }
-  let truth: GroundTruth = {
+  let truth: SimulatedClusterState = {
     world: filled(simulateRun(was, { ...emptyWorld(was), blacklists: {} }, FULL_DEPLOY).end),
     away: {},
   };
@@ -60,14 +64,14 @@ function filled(world: World): World {
   if (!world.cluster.known) return world;
   const rows = world.cluster.value;
   const backends = rows.backends.map(row => (row.computes === true ? row : { ...row, tablet_num: TABLETS }));
-  return { ...world, cluster: known({ ...rows, backends }) };
+  return { ...world, cluster: knownValue({ ...rows, backends }) };
 }
 
 /** Adds new machines, and lets nodes leave that are no longer declared but still known. */
 function towards(desired: ClusterJson, was: ClusterJson, world: World, live: boolean): World {
   const added = desired.hosts
     .filter(host => world.hosts[host.address] === undefined)
-    .map(host => [host.address, known(emptyMachine())] as const);
+    .map(host => [host.address, knownValue(emptyMachine())] as const);
   return {
     ...world,
     hosts: { ...world.hosts, ...Object.fromEntries(added) },
@@ -86,7 +90,7 @@ function liveBetween(was: ClusterJson, { hosts }: ClusterJson, world: World): No
     nodeServicesOf(host).flatMap(service => {
       const key = nodeKey(host.address, service.name);
       const before = old.get(key);
-      const { digest: from, changing = [] } = containerAt(world.hosts, key) ?? {};
+      const { digest: from, changing = [] } = findNodeContainer(world.hosts, key) ?? {};
       const isSame = isDeepStrictEqual({ ...before, digest: service.digest }, service);
       if (!isSame || from === undefined || (from === service.digest && changing.length === 0)) return [];
       if (service.kind === 'fe' && !alike) return [];
@@ -99,7 +103,7 @@ function liveBetween(was: ClusterJson, { hosts }: ClusterJson, world: World): No
 
 /** Plays a run that stops in the middle of its n-th operation, or at its end if it has fewer. */
 function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe['killed']>): World {
-  const memory = initialRunMemory(start);
+  const memory = initialRunProgress(start);
   let world = inMaintenance(desired, start);
   let left = killed.operations;
   for (let turn = 0; turn < 300; turn += 1) {
@@ -118,8 +122,8 @@ function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe[
         return worldAfterHeartbeats(desired, [done, ...cutOff][killed.torn % (cutOff.length + 1)] ?? done);
       }
       left -= 1;
-      rememberOperation(memory, operation, world);
-      world = afterOperation(operation, desired, world);
+      recordOperationInRunProgress(memory, operation, world);
+      world = worldAfterOperation(operation, desired, world);
     }
     world = worldAfterHeartbeats(desired, world);
   }
@@ -130,7 +134,7 @@ function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe[
 function inMaintenance(desired: ClusterJson, world: World): World {
   const addresses = desired.hosts.filter(host => host.maintenance).map(host => host.address);
   if (addresses.length === 0) return world;
-  const hosts = Object.fromEntries(addresses.map(address => [address, unknown('it is in maintenance')]));
+  const hosts = Object.fromEntries(addresses.map(address => [address, unknownWithReason('it is in maintenance')]));
   const answers = Object.entries(world.answers).filter(([key]) => !addresses.includes(key.split('/')[0] ?? ''));
   return { ...world, hosts: { ...world.hosts, ...hosts }, answers: Object.fromEntries(answers) };
 }

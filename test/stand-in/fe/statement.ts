@@ -1,4 +1,4 @@
-import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
+import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { isAtLeast } from '../process/release.ts';
 import { passwordHash } from '../wire/mysql-packets.ts';
 import { ACCOUNT_RULES } from './accounts.ts';
@@ -141,7 +141,7 @@ const grammar: readonly Rule[] = [
     ([database = '', table = '', only = '']) => ({ kind: 'replicaStatus', database, table, but: null, only }),
   ],
   ...blacklistRules('backend'),
-  ...blacklistRules('compute node', FIRST_RELEASE_WITH.computeNodeBlacklist),
+  ...blacklistRules('compute node', FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist),
   [`SHOW PROC ${str}`, ([path = '']) => ({ kind: 'showProc', path })],
   [
     `ADMIN SHOW REPLICA STATUS FROM \`([^\`]+)\`\\.\`([^\`]+)\`(?: PARTITION \\([^)]+\\))?(?: WHERE STATUS != ${str})?`,
@@ -158,7 +158,7 @@ const grammar: readonly Rule[] = [
   [
     `ALTER SYSTEM TRANSFER LEADER TO ${str}(?: FORCE)?`,
     ([node = '']) => ({ kind: 'transferLeader', node }),
-    FIRST_RELEASE_WITH.transferLeader,
+    FIRST_RELEASE_BY_FEATURE.transferLeader,
   ],
   [
     `ALTER SYSTEM ADD (FOLLOWER|OBSERVER) ${str}`,

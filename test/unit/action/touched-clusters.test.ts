@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
-import { declaresBackup, touchedClusters } from '#deploy/action/touched-clusters.ts';
+import { clustersChangedSinceLastSuccess, hasBackupConfigured } from '#deploy/action/touched-clusters.ts';
 import { GitHubServer } from '../../github/server.ts';
 import { gitIn } from '../remote/repository/git-in.ts';
 
@@ -48,7 +48,7 @@ async function touched(more: Readonly<Record<string, string>> = {}): Promise<str
     GITHUB_WORKFLOW_REF: 'acme/infra/.github/workflows/deploy.yml@refs/heads/main',
     ...more,
   };
-  return (await touchedClusters(findClusters('.'), 'token', env)).map(cluster => cluster.folder ?? '');
+  return (await clustersChangedSinceLastSuccess(findClusters('.'), 'token', env)).map(cluster => cluster.folder ?? '');
 }
 
 const ALL = ['', 'staging', 'staging-eu'];
@@ -113,5 +113,5 @@ hosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]
     writeFileSync(join(name, 'cluster.json'), JSON.stringify(content));
   }
   const names = [...Object.keys(compiled), 'never-compiled'];
-  expect(names.filter(generated => declaresBackup({ generated }))).toEqual(['two', 'three']);
+  expect(names.filter(generated => hasBackupConfigured({ generated }))).toEqual(['two', 'three']);
 });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { askNewPassword, askStarRocksPassword, type PasswordCheck } from '#deploy/cli/ask-password.ts';
+import { askNewPassword, askStarRocksPassword, type TestLoginWithPassword } from '#deploy/cli/ask-password.ts';
 import { Project } from '../../e2e/project.ts';
 import { atTerminal } from './terminal.ts';
 
@@ -18,7 +18,7 @@ afterEach(() => project.remove());
 
 const options = () => ({ generated: project.generated, knownHosts: 'none' });
 const cluster =
-  (right: string | null): PasswordCheck =>
+  (right: string | null): TestLoginWithPassword =>
   async password =>
     right === null ? 'new' : password === right ? 'right' : 'wrong';
 const QUESTION = 'StarRocks password of root on analytics: \n';

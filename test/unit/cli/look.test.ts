@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { explainNodesWithoutFe } from '#deploy/cli/commands/look.ts';
+import { noFeOnHostMessage } from '#deploy/cli/commands/look.ts';
 
 const node = (kind: 'fe' | 'be', env: Record<string, string>, name: string | null) => ({
   kind,
@@ -10,14 +10,14 @@ const node = (kind: 'fe' | 'be', env: Record<string, string>, name: string | nul
 it('`look` at a machine that left the cluster names what runs there, another FE, and how to end it', () => {
   const fe = node('fe', { MASTER_FE_HOST: '10.0.0.11' }, 'starrocks-fe');
   const be = node('be', { FE_HOST: '10.0.0.13' }, 'starrocks-be');
-  expect(explainNodesWithoutFe('10.0.0.13', [fe, be])).toEqual({
+  expect(noFeOnHostMessage('10.0.0.13', [fe, be])).toEqual({
     message: 'An FE and a BE run on 10.0.0.13, but no FE answers there.',
     hint: 'Look at the cluster from another FE: `npm run look -- 10.0.0.11`. If 10.0.0.13 is not on that page, it has left the cluster: run `docker rm -f starrocks-fe starrocks-be` there.',
   });
 });
 
 it('a process without a container is stopped by hand', () => {
-  expect(explainNodesWithoutFe('10.0.0.13', [node('be', {}, null)])).toEqual({
+  expect(noFeOnHostMessage('10.0.0.13', [node('be', {}, null)])).toEqual({
     message: 'A BE runs on 10.0.0.13, but no FE answers there.',
     hint: 'Look at the cluster from another FE: `npm run look -- ADDRESS`. If 10.0.0.13 is not on that page, it has left the cluster: stop them there.',
   });

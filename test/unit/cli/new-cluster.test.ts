@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { askForNewCluster, commonDisks, suggestDataFolder } from '#deploy/cli/new-cluster.ts';
+import { askForNewCluster, disksPresentOnAllMachines, suggestDataFolder } from '#deploy/cli/new-cluster.ts';
 import { parseNewMachineFacts, suggestedLoginUser } from '#deploy/remote/machine/new-machine.ts';
 
 const GB = 1e6;
@@ -10,7 +10,7 @@ const answer = (disks: Readonly<Record<string, number>>, more = 'uid 0') =>
       .join('')}`,
   );
 const folderFor = (...all: readonly Readonly<Record<string, number>>[]): string =>
-  suggestDataFolder(commonDisks(all.flatMap(disks => answer(disks) ?? [])));
+  suggestDataFolder(disksPresentOnAllMachines(all.flatMap(disks => answer(disks) ?? [])));
 
 it.each([
   [

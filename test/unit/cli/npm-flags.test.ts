@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { withNpmFlags } from '#compiler/command/npm-flags.ts';
+import { restoreFlagsSwallowedByNpm } from '#compiler/command/npm-flags.ts';
 
 /** npm 12 refuses flags that it does not know; older ones keep them for themselves. */
 const keepsFlags = Number.parseInt(execFileSync('npm', ['--version'], { encoding: 'utf8' }), 10) < 12;
@@ -91,10 +91,15 @@ describe('flags that npm kept', () => {
   const OF_NPM = { 'dry-run': false, yes: null, json: false, loglevel: 'notice', before: null };
 
   const words = (env: Record<string, string>, { typed = ['deploy'], set = {}, npm = '11.19.1' } = {}) =>
-    withNpmFlags(program, typed, { npm_lifecycle_event: 'repair', npm_config_npm_version: npm, ...env }, () => ({
-      ...OF_NPM,
-      ...set,
-    }));
+    restoreFlagsSwallowedByNpm(
+      program,
+      typed,
+      { npm_lifecycle_event: 'repair', npm_config_npm_version: npm, ...env },
+      () => ({
+        ...OF_NPM,
+        ...set,
+      }),
+    );
 
   it('are not taken twice, and a no is a no', () => {
     const typed = ['deploy', '--hosts', 'b'];

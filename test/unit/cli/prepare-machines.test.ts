@@ -1,6 +1,6 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
-import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
+import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { MachineChange } from '#deploy/planner/conditions/condition.ts';
 import type { ObservedMachine } from '#deploy/planner/world/world.ts';
 import type { ExaminedMachine, MachineCheckResults } from '#deploy/run/examine.ts';
@@ -12,7 +12,7 @@ const RUN = { run: 'run 7', actor: 'you', commit: '', since: '' };
 /** One machine with these facts. */
 function machine(facts: Readonly<Record<string, string>>, more: Partial<ObservedMachine> = {}): MachineCheckResults {
   const one = examined(facts, { ...wellMachine(), ...more });
-  return { machines: [{ ...one, found: evaluateAllConditions(one) }], unreached: new Map() };
+  return { machines: [{ ...one, found: evaluateAllMachineConditions(one) }], unreached: new Map() };
 }
 
 const lacking = machine({ swappiness: '60', docker_restarts_at_boot: 'disabled' });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type ProgressEvent, progressFrame } from '#deploy/report/progress.ts';
+import { type ProgressEvent, renderProgressLines } from '#deploy/report/progress.ts';
 import { trackProgress } from '#deploy/run/track-progress.ts';
 
 /** What stands on the screen after each event. */
@@ -9,7 +9,7 @@ function screen() {
   const show = (event: ProgressEvent) => events.set(event.host, event);
   const doing = trackProgress({ show, tick: nothing, print: nothing, hide: () => nothing, done: nothing });
   const lines = () =>
-    progressFrame([...events.values()], {
+    renderProgressLines([...events.values()], {
       size: () => ({ columns: 80, rows: 24 }),
       now: () => performance.now(),
       colour: 'never',

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { loadUserKeys } from '#deploy/cli/user-keys.ts';
+import { loadUserSshKeys } from '#deploy/cli/user-keys.ts';
 import type { Keyring } from '#deploy/remote/ssh/credentials.ts';
 import { lockedKey } from '../../e2e/locked-key.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
@@ -34,28 +34,28 @@ describe('with --identity', () => {
   it('asks for the passphrase of the key once a run, and again after a slip, and shows nothing of it', async () => {
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
     terminal.answers = ['a slip', 'a secret'];
-    for (const { keys } of [await loadUserKeys(file), await loadUserKeys(file)])
+    for (const { keys } of [await loadUserSshKeys(file), await loadUserSshKeys(file)])
       expect(keys).toMatchObject([{ file, state: 'open', secrets: [expect.any(String), 'a secret'] }]);
     expect(terminal.said).toBe(`Passphrase of ${file}: \n`.repeat(2));
   });
 
   it('asks nothing of a key that needs no passphrase', async () => {
     terminal.answers = [];
-    expect((await loadUserKeys(keyFile('open', keyPair().private))).keys).toMatchObject([{ state: 'open' }]);
+    expect((await loadUserSshKeys(keyFile('open', keyPair().private))).keys).toMatchObject([{ state: 'open' }]);
     expect(terminal.said).toBe('');
   });
 
   it('refuses a key that nobody opens', async () => {
     terminal.answers = ['wrong', 'wrong', 'wrong'];
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
-    await expect(loadUserKeys(file)).rejects.toMatchObject({ problem: { code: 'E_KEY_FORMAT' } });
+    await expect(loadUserSshKeys(file)).rejects.toMatchObject({ problem: { code: 'E_KEY_FORMAT' } });
   });
 });
 
 /** As a command finds them that was just started. */
 async function foundKeys(identity?: string): Promise<Keyring> {
   vi.resetModules();
-  const { loadUserKeys: fresh } = await import('#deploy/cli/user-keys.ts');
+  const { loadUserSshKeys: fresh } = await import('#deploy/cli/user-keys.ts');
   return fresh(identity);
 }
 

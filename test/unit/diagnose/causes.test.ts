@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { timedOutAnswer } from '#deploy/planner/world/liveness.ts';
-import { type FrontendRow, known, type ObservedMachine, unknown } from '#deploy/planner/world/world.ts';
+import { type FrontendRow, knownValue, type ObservedMachine, unknownWithReason } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../planner/plan/worlds.ts';
 import { FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
 import { answersWith, BE, desired, diagnosed, FE, first, healthy, type Sickness, worldWith } from './sick.ts';
@@ -549,7 +549,7 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'a BE that answers, but not where the leader looks for it',
     BE,
-    { row: { err_msg: 'java.net.NoRouteToHostException: No route to host' }, answer: known(true) },
+    { row: { err_msg: 'java.net.NoRouteToHostException: No route to host' }, answer: knownValue(true) },
     'D_NO_ROUTE',
     /No route to host/,
   ],
@@ -655,7 +655,7 @@ describe('signs that are no signs', () => {
     if (wrong?.known !== true) throw new Error('it is known');
     const skewed = {
       ...world,
-      hosts: { ...world.hosts, '10.0.0.3': known({ ...wrong.value, clock_skew_ms: 60_000 }) },
+      hosts: { ...world.hosts, '10.0.0.3': knownValue({ ...wrong.value, clock_skew_ms: 60_000 }) },
     };
     const codes = diagnoseCluster(desired, skewed, answersWith(FE, {})).map(one => one.code);
     expect(codes).not.toContain('D_CLOCK');
@@ -664,7 +664,7 @@ describe('signs that are no signs', () => {
   it('are clocks that agree with each other and not with the runner', () => {
     const hosts = Object.entries(worldWith(FE, {}).hosts).map(([address, answer]) => [
       address,
-      answer.known ? known({ ...answer.value, clock_skew_ms: 60_000 }) : answer,
+      answer.known ? knownValue({ ...answer.value, clock_skew_ms: 60_000 }) : answer,
     ]);
     const world = { ...worldWith(FE, {}), hosts: Object.fromEntries(hosts) };
     expect(diagnoseCluster(desired, world, new Map()).map(one => one.code)).not.toContain('D_CLOCK');
@@ -708,14 +708,14 @@ describe('a lost majority', () => {
     const hosts = Object.entries(healthy.hosts).map(([address, answer]) => {
       if (!answer.known || address === '10.0.0.1') return [address, answer];
       const containers = answer.value.containers.map(one => (one.service === 'starrocks-fe' ? { ...one, state } : one));
-      return [address, known({ ...answer.value, containers })];
+      return [address, knownValue({ ...answer.value, containers })];
     });
     return {
       hosts: Object.fromEntries(hosts),
-      cluster: unknown('no FE brought the rows'),
+      cluster: unknownWithReason('no FE brought the rows'),
       leaving: [],
       switches: {},
-      answers: { ...healthy.answers, [FE]: known(false), '10.0.0.1/starrocks-fe': known(false) },
+      answers: { ...healthy.answers, [FE]: knownValue(false), '10.0.0.1/starrocks-fe': knownValue(false) },
     };
   };
 
@@ -743,7 +743,7 @@ describe('rows of an FE that founded a cluster of its own, while the true leader
       (before, address) => withMachine(before, address, one => ({ ...one, fe: { ...one.fe, cluster_id: '42' } })),
       healthy,
     ),
-    cluster: known({ ...rows, asked: '10.0.0.3', leader: '10.0.0.3', frontends: [founder], backends: [] }),
+    cluster: knownValue({ ...rows, asked: '10.0.0.3', leader: '10.0.0.3', frontends: [founder], backends: [] }),
   });
 
   it('are not taken for the cluster’s: nobody is told that the data of all others is foreign', () => {
@@ -765,7 +765,7 @@ describe('rows of an FE that founded a cluster of its own, while the true leader
 });
 
 describe('a machine', () => {
-  const away = (reason: string) => ({ ...healthy, hosts: { ...healthy.hosts, '10.0.0.2': unknown(reason) } });
+  const away = (reason: string) => ({ ...healthy, hosts: { ...healthy.hosts, '10.0.0.2': unknownWithReason(reason) } });
 
   it.each([
     [
@@ -790,7 +790,7 @@ describe('a machine', () => {
 
   it('without a usable Docker is told once, and not as one that was never deployed to', () => {
     const world = worldWith(FE, {
-      machine: one => ({ ...one, containers: [], docker: unknown('its daemon does not run') }),
+      machine: one => ({ ...one, containers: [], docker: unknownWithReason('its daemon does not run') }),
     });
     expect(diagnoseCluster(desired, world, new Map())).toEqual([
       expect.objectContaining({

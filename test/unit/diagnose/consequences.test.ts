@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { diagnoseCluster, diagnoseFromLog } from '#deploy/diagnose/diagnose.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { unknown, type World } from '#deploy/planner/world/world.ts';
+import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
 import { cluster, deployed, emptyWorld, silent, withContainer } from '../planner/plan/worlds.ts';
 
@@ -20,7 +20,7 @@ function crashing(world: World, addresses: readonly string[]): World {
     (at, address) => silent(withContainer(at, address, 'starrocks-fe', ending), `${address}/starrocks-fe`),
     world,
   );
-  return { ...after, cluster: unknown(NONE) };
+  return { ...after, cluster: unknownWithReason(NONE) };
 }
 
 const logs = (...addresses: readonly string[]): Map<string, ProbeAnswer> =>
@@ -54,7 +54,10 @@ describe('an FE that ends because of its conf', () => {
   it('explains why the other FEs wait', () => {
     const three = cluster([{}, {}, {}]);
     const two = crashing(deployed(three), ['10.0.0.1', '10.0.0.2']);
-    const alone = { ...two, answers: { ...two.answers, '10.0.0.3/starrocks-fe': unknown('no answer within 20 s') } };
+    const alone = {
+      ...two,
+      answers: { ...two.answers, '10.0.0.3/starrocks-fe': unknownWithReason('no answer within 20 s') },
+    };
     const found = diagnoseCluster(three, alone, logs('10.0.0.1', '10.0.0.2'));
     expect(found.slice(0, 2).map(({ node, code }) => [node, code])).toEqual([
       ['10.0.0.1/starrocks-fe', 'D_CRASHES'],

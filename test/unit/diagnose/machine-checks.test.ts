@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { evaluatePreflight, preflightProbeQuestions } from '#deploy/diagnose/machine-checks.ts';
+import { evaluatePreflight, probesForPreflightChecks } from '#deploy/diagnose/machine-checks.ts';
 import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
-import { makePlan, type Wave } from '#deploy/planner/plan/plan.ts';
-import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import { makePlan, type ParallelStepWave } from '#deploy/planner/plan/plan.ts';
+import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
 import { good, wellMachine } from '../planner/conditions/examined.ts';
 import { cluster, deployed, emptyWorld, everything, holding, MOVING, stopped } from '../planner/plan/worlds.ts';
@@ -11,7 +11,7 @@ const desired = cluster([{}, {}, { fe: null }]);
 const compiled = { cluster: desired, files: new Map() };
 const world: World = {
   ...emptyWorld(desired),
-  hosts: Object.fromEntries(desired.hosts.map(host => [host.address, known(wellMachine())])),
+  hosts: Object.fromEntries(desired.hosts.map(host => [host.address, knownValue(wellMachine())])),
 };
 
 const answer = (facts: Record<string, string> = {}, reach: Record<string, ConnectResult> = {}): ProbeAnswer => ({
@@ -26,7 +26,7 @@ const answers = (changed: Record<string, ProbeAnswer> = {}) =>
 
 const waves = (
   ...steps: (readonly ['add' | 'restart' | 'reboot' | 'start' | 'label', string])[]
-): Pick<Wave, 'steps'>[] => [
+): Pick<ParallelStepWave, 'steps'>[] => [
   {
     steps: steps.map(([action, host]) => ({
       action,
@@ -42,7 +42,7 @@ const waves = (
 const all = waves(...desired.hosts.map(({ address }) => ['add', address] as const));
 
 const asked = (from: World = world, what = all) =>
-  [...preflightProbeQuestions(desired, from, what)].flatMap(([address, all]) =>
+  [...probesForPreflightChecks(desired, from, what)].flatMap(([address, all]) =>
     all.flatMap(one => (one.kind === 'tcp' ? [`${address} ${one.address}:${one.port}`] : [])),
   );
 
@@ -78,7 +78,7 @@ describe('the gate of a deploy', () => {
   });
 
   it('does not ask for a way to a machine that was not reached', () => {
-    const away = { ...world, hosts: { ...world.hosts, '10.0.0.2': unknown('it is off') } };
+    const away = { ...world, hosts: { ...world.hosts, '10.0.0.2': unknownWithReason('it is off') } };
     expect(asked(away).filter(way => way.includes('10.0.0.2'))).toEqual([]);
   });
 
@@ -136,14 +136,14 @@ describe('the gate of a deploy', () => {
   const watched = cluster([{}, { be: 2 }, { fe: null, be: 0, tools: '' }]);
 
   it('asks a machine that only watches the cluster whether it reaches every FE and BE', () => {
-    expect(preflightProbeQuestions(watched, world, all).get('10.0.0.3')).toEqual([
+    expect(probesForPreflightChecks(watched, world, all).get('10.0.0.3')).toEqual([
       { kind: 'tcp', address: '10.0.0.1', port: 8030 },
       { kind: 'tcp', address: '10.0.0.2', port: 8030 },
       { kind: 'tcp', address: '10.0.0.1', port: 8040 },
       { kind: 'tcp', address: '10.0.0.2', port: 8040 },
       { kind: 'tcp', address: '10.0.0.2', port: 8041 },
     ]);
-    expect([...preflightProbeQuestions(watched, world, waves(['restart', '10.0.0.1'])).keys()]).toEqual(['10.0.0.1']);
+    expect([...probesForPreflightChecks(watched, world, waves(['restart', '10.0.0.1'])).keys()]).toEqual(['10.0.0.1']);
   });
 
   it('warns, and does not stop, where Prometheus cannot reach a node', () => {
@@ -162,7 +162,7 @@ describe('the gate of a deploy', () => {
     const behind = cluster([{}, { fe: null, be: 0, proxy: '' }]);
     const blind = answer({}, { '10.0.0.1:9030': 'timeout', '10.0.0.1:8030': 'open' });
     expect(
-      preflightProbeQuestions(behind, world, all)
+      probesForPreflightChecks(behind, world, all)
         .get('10.0.0.2')
         ?.map(one => 'port' in one && one.port),
     ).toEqual([9030, 8030]);
@@ -181,7 +181,7 @@ describe('the gate of a deploy', () => {
         answers({ '10.0.0.2': answer({}, reach) }),
       ).problems.map(({ code, message }) => `${code} ${message}`);
     const tried = (from: World) =>
-      preflightProbeQuestions(behind, from, all)
+      probesForPreflightChecks(behind, from, all)
         .get('10.0.0.2')
         ?.flatMap(one => (one.kind === 'tcp' && one.address === MOVING ? one.port : []));
 
@@ -202,12 +202,12 @@ describe('the gate of a deploy', () => {
 
   it('leaves a machine in maintenance alone', () => {
     const resting = cluster([{}, { maintenance: true }, { fe: null }]);
-    expect([...preflightProbeQuestions(resting, world, all).keys()]).toEqual(['10.0.0.1', '10.0.0.3']);
+    expect([...probesForPreflightChecks(resting, world, all).keys()]).toEqual(['10.0.0.1', '10.0.0.3']);
   });
 
   it('asks a machine where something is restarted what would keep it from coming back, and no other', () => {
     const kinds = [
-      ...preflightProbeQuestions(desired, deployed(desired), waves(['restart', '10.0.0.2'], ['label', '10.0.0.1'])),
+      ...probesForPreflightChecks(desired, deployed(desired), waves(['restart', '10.0.0.2'], ['label', '10.0.0.1'])),
     ];
     expect(kinds.map(([address, questions]) => [address, questions[0]])).toEqual([
       ['10.0.0.2', expect.objectContaining({ kind: 'machine', before: 'start' })],
@@ -218,7 +218,7 @@ describe('the gate of a deploy', () => {
 
   it('warns before a reboot where Docker would stay down, and the nodes with it', () => {
     const reboot = waves(['reboot', '10.0.0.2']);
-    expect(preflightProbeQuestions(desired, deployed(desired), reboot).get('10.0.0.2')?.[0]).toMatchObject({
+    expect(probesForPreflightChecks(desired, deployed(desired), reboot).get('10.0.0.2')?.[0]).toMatchObject({
       before: 'reboot',
     });
     const disabled = answers({ '10.0.0.2': answer({ docker_restarts_at_boot: 'disabled' }) });
@@ -229,11 +229,11 @@ describe('the gate of a deploy', () => {
 
   it('asks nothing when nothing is to be done, or what is down is to be started', () => {
     const there = deployed(desired);
-    expect(preflightProbeQuestions(desired, there, makePlan(desired, there, everything).waves).size).toBe(0);
+    expect(probesForPreflightChecks(desired, there, makePlan(desired, there, everything).waves).size).toBe(0);
     const down = stopped(there, '10.0.0.2', 'starrocks-be');
     const plan = makePlan(desired, down, everything);
     expect(plan.waves.flatMap(wave => wave.steps.map(step => step.action))).toEqual(['start']);
-    expect(preflightProbeQuestions(desired, down, plan.waves).size).toBe(0);
+    expect(probesForPreflightChecks(desired, down, plan.waves).size).toBe(0);
   });
 
   it('judges by the little that it asked before a restart', () => {

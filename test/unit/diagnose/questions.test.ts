@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { diagnosisProbeQuestions, logProbeQuestions } from '#deploy/diagnose/evidence.ts';
-import { unknown } from '#deploy/planner/world/world.ts';
+import { probesForDiagnosis, probesForServiceLogs } from '#deploy/diagnose/evidence.ts';
+import { unknownWithReason } from '#deploy/planner/world/world.ts';
 import { BE, desired, FE, healthy, worldWith } from './sick.ts';
 
 /** Questions as a person would list them, without the logs. */
 const asked = (world: typeof healthy): Record<string, string[]> =>
   Object.fromEntries(
-    [...diagnosisProbeQuestions(desired, world)].map(([address, all]) => [
+    [...probesForDiagnosis(desired, world)].map(([address, all]) => [
       address,
       all.flatMap(one => {
         if (one.kind === 'tcp') return [`tcp ${one.address}:${one.port}`];
@@ -61,7 +61,7 @@ describe('questions', () => {
 
   it('never go over a machine that was not reached', () => {
     const world = worldWith(FE, {});
-    const away = { ...world, hosts: { ...world.hosts, '10.0.0.1': unknown('it is off') } };
+    const away = { ...world, hosts: { ...world.hosts, '10.0.0.1': unknownWithReason('it is off') } };
     expect(asked(away)['10.0.0.2']).toContain('tcp 10.0.0.3:9010');
     expect(JSON.stringify(asked(away)['10.0.0.2'])).not.toContain('10.0.0.1');
   });
@@ -72,7 +72,7 @@ describe('the logs of a machine', () => {
   if (first === undefined) throw new Error('there is a host');
 
   it('are those of the containers and StarRocks’ own', () => {
-    const names = logProbeQuestions(logged(first), null).map(one => (one.kind === 'file' ? one.path : one.kind));
+    const names = probesForServiceLogs(logged(first), null).map(one => (one.kind === 'file' ? one.path : one.kind));
     expect(names).toEqual([
       'log',
       '/srv/log/fe/fe.log',
@@ -88,14 +88,14 @@ describe('the logs of a machine', () => {
   it('have other names for a compute node', () => {
     const host = logged(first);
     const be = host.be.map(one => ({ ...one, name: 'starrocks-cn' as const, index: 'cn' as const }));
-    const paths = logProbeQuestions({ ...host, be }, 'starrocks-cn').flatMap(one =>
+    const paths = probesForServiceLogs({ ...host, be }, 'starrocks-cn').flatMap(one =>
       one.kind === 'file' ? one.path : [],
     );
     expect(paths).toEqual(['/srv/log/be/cn.INFO', '/srv/log/be/cn.WARNING', '/srv/log/be/cn.out']);
   });
 
   it('are those of the one service that was asked for', () => {
-    const all = logProbeQuestions(logged(first), 'starrocks-be');
+    const all = probesForServiceLogs(logged(first), 'starrocks-be');
     expect(all.map(one => (one.kind === 'file' ? one.name : one.kind))).toEqual([
       'log',
       'starrocks-be/be.INFO',

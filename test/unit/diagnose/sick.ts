@@ -5,9 +5,9 @@ import {
   type BackendRow,
   type Container,
   type FrontendRow,
-  known,
+  knownValue,
   type ObservedMachine,
-  unknown,
+  unknownWithReason,
   type World,
 } from '#deploy/planner/world/world.ts';
 import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
@@ -62,8 +62,8 @@ export function worldWith(key: string, sickness: Sickness): World {
   const backends = service === 'starrocks-fe' ? rows.backends : rowsWith(rows.backends, address, sickness);
   return {
     ...world,
-    cluster: silence === undefined ? known({ ...rows, frontends, backends }) : unknown(silence),
-    answers: { ...world.answers, [key]: sickness.answer ?? known(false) },
+    cluster: silence === undefined ? knownValue({ ...rows, frontends, backends }) : unknownWithReason(silence),
+    answers: { ...world.answers, [key]: sickness.answer ?? knownValue(false) },
   };
 }
 

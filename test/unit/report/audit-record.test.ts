@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { auditRecord } from '#deploy/report/audit-record.ts';
 import { cluster, deployed } from '../planner/plan/worlds.ts';
 import { report } from './sample.ts';
@@ -12,7 +12,7 @@ const before = (): World => {
   const { value } = live.cluster;
   const frontends = value.frontends.slice(0, 2).map(row => ({ ...row, raw: { IP: row.host, Alive: 'true' } }));
   const backends = value.backends.slice(0, 1).map(row => ({ ...row, raw: { IP: row.host, Alive: 'false' } }));
-  return { ...live, cluster: known({ ...value, frontends, backends }) };
+  return { ...live, cluster: knownValue({ ...value, frontends, backends }) };
 };
 
 describe('the record of a run', () => {

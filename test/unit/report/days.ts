@@ -3,16 +3,16 @@ import { DeployError } from '#deploy/base/error.ts';
 import { VERBS, type Verb } from '#deploy/base/verbs.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { simulateDeployedBase } from '#deploy/planner/review/assumed-world.ts';
+import { simulateClusterAtBaseCommit } from '#deploy/planner/review/assumed-world.ts';
 import { confChangesByFile } from '#deploy/planner/review/file-changes.ts';
-import { demotePendingDeviations } from '#deploy/planner/verify/deviation.ts';
+import { demoteExpectedDeviationsToWarnings } from '#deploy/planner/verify/deviation.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { planUndeployedChanges } from '#deploy/run/planning.ts';
-import { withDiagnosedCauses } from '#deploy/run/probe-machines.ts';
-import { unreachedMachineProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
+import { addDiagnosesToFindings } from '#deploy/run/probe-machines.ts';
+import { omitSideEffectsOfUnreachableHosts, unreachedMachineProblems } from '#deploy/run/unreached-problems.ts';
 import { stopped, withMachine } from '../planner/plan/worlds.ts';
 import { side } from '../planner/review/sides.ts';
 
@@ -33,7 +33,7 @@ function withColumns(world: World): World {
   const common = { LastHeartbeat: '2026-12-24 09:15:02', ErrMsg: '', Version: '4.1.8-4f2a9c1' };
   return {
     ...world,
-    cluster: known({
+    cluster: knownValue({
       ...rows,
       tablets: 6000,
       replicas: 18_000,
@@ -98,11 +98,11 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
   const observes = kind === 'observe';
   const plan = makePlan(head, world, request);
   const waiting = observes ? (planUndeployedChanges(head, world, request, away).waiting ?? []) : plan.waiting;
-  const problems = observes ? away : [...away, ...withoutFollowUpProblems(plan.problems, away)];
+  const problems = observes ? away : [...away, ...omitSideEffectsOfUnreachableHosts(plan.problems, away)];
   const steps = plan.waves.flatMap(wave => wave.steps);
   const found = observes ? verifyCluster(head, world, world, new Set()) : [];
   const diagnoses = found.some(({ severity }) => severity === 'error') ? diagnoseCluster(head, world, new Map()) : [];
-  const findings = withDiagnosedCauses(demotePendingDeviations(found, [...waiting, ...steps]), diagnoses);
+  const findings = addDiagnosesToFindings(demoteExpectedDeviationsToWarnings(found, [...waiting, ...steps]), diagnoses);
   return buildRunReport(
     {
       mode,
@@ -126,7 +126,7 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
       notes: [],
       advice: [],
       ended: null,
-      thin_tables: known({ one_replica: [], two_replicas: [], cut: false }),
+      thin_tables: knownValue({ one_replica: [], two_replicas: [], cut: false }),
     },
   );
 }
@@ -149,11 +149,11 @@ export function days(machines: number): Readonly<Record<string, RunReport>> {
   const from = side(yaml(machines));
   const to = (text: string) => side(text, from).json;
   const same = to(yaml(machines));
-  const running = simulateDeployedBase(from.json, same);
+  const running = simulateClusterAtBaseCommit(from.json, same);
   const before = side(yaml(machines, { more: CONF }));
   const after = side(yaml(machines, { more: CONF.replace('4096', '4097') }), before);
   const conf = {
-    ...simulateDeployedBase(before.json, after.json),
+    ...simulateClusterAtBaseCommit(before.json, after.json),
     changed_settings: confChangesByFile(before.files, after.files),
   };
   const next = to(yaml(machines, { version: '4.2.0' }));
@@ -162,28 +162,33 @@ export function days(machines: number): Readonly<Record<string, RunReport>> {
   const docker = withMachine(running, VICTIM, machine => ({
     ...machine,
     containers: [],
-    docker: unknown('Cannot connect to the Docker daemon at unix:///var/run/docker.sock'),
+    docker: unknownWithReason('Cannot connect to the Docker daemon at unix:///var/run/docker.sock'),
   }));
   return {
-    'first deploy': reportOf('deploy', from.json, simulateDeployedBase(null, from.json)),
+    'first deploy': reportOf('deploy', from.json, simulateClusterAtBaseCommit(null, from.json)),
     'one key changed': reportOf('deploy', after.json, conf),
-    'an upgrade': reportOf('deploy', next, simulateDeployedBase(from.json, next)),
-    'a machine out': reportOf('deploy', fewer.json, simulateDeployedBase(more.json, fewer.json)),
-    'a dead machine': reportOf('status', same, withoutNodes(running, VICTIM, unknown('EHOSTUNREACH')), [VICTIM]),
+    'an upgrade': reportOf('deploy', next, simulateClusterAtBaseCommit(from.json, next)),
+    'a machine out': reportOf('deploy', fewer.json, simulateClusterAtBaseCommit(more.json, fewer.json)),
+    'a dead machine': reportOf('status', same, withoutNodes(running, VICTIM, unknownWithReason('EHOSTUNREACH')), [
+      VICTIM,
+    ]),
     'Docker stopped on one machine': reportOf(
       'status',
       same,
-      withoutNodes(running, VICTIM, docker.hosts[VICTIM] ?? unknown('')),
+      withoutNodes(running, VICTIM, docker.hosts[VICTIM] ?? unknownWithReason('')),
     ),
     'no majority': reportOf(
       'status',
       same,
       {
         ...unasked(
-          [VICTIM, '10.0.0.12'].reduce((at, host) => withoutNodes(at, host, unknown('EHOSTUNREACH')), running),
+          [VICTIM, '10.0.0.12'].reduce(
+            (at, host) => withoutNodes(at, host, unknownWithReason('EHOSTUNREACH')),
+            running,
+          ),
           ['10.0.0.12', VICTIM],
         ),
-        cluster: unknown('no FE leads'),
+        cluster: unknownWithReason('no FE leads'),
       },
       ['10.0.0.12', VICTIM],
     ),

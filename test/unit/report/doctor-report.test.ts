@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type DoctorCheck, doctorScreen } from '#deploy/report/doctor-report.ts';
+import { type DoctorCheck, renderDoctorSummary } from '#deploy/report/doctor-report.ts';
 
 const machines = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);
 const onAll = (
@@ -21,7 +21,7 @@ const all: DoctorCheck[] = [
 ];
 
 it('thirty machines with much to say fit on one screen, what a deploy needs first', () => {
-  const lines = doctorScreen(all, ['npm run doctor -- --fix'], 'never').split('\n');
+  const lines = renderDoctorSummary(all, ['npm run doctor -- --fix'], 'never').split('\n');
   expect(lines.length).toBeLessThanOrEqual(23);
   expect(lines.filter(line => line.length > 80)).toEqual([]);
   expect(lines.slice(0, 6)).toEqual([
@@ -42,7 +42,7 @@ it('thirty machines with much to say fit on one screen, what a deploy needs firs
 
 it('says when nothing is missing', () => {
   expect(
-    doctorScreen(
+    renderDoctorSummary(
       onAll('well', 'ok', () => 'ok'),
       [],
       'never',

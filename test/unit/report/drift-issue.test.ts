@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { driftIssue, driftIssueMarker } from '#deploy/report/drift-issue.ts';
+import { driftIssue, driftIssueHtmlMarker } from '#deploy/report/drift-issue.ts';
 import { hostileTexts } from '../planner/review/hostile.ts';
 import { hostile, report } from './sample.ts';
 
@@ -166,7 +166,7 @@ describe('the drift issue', () => {
     (_name, text) => {
       const body = driftIssue(hostile(text), null, '2026-01-01T00:00:00.000Z')?.body ?? '';
       expect(body.length).toBeLessThanOrEqual(65_536);
-      expect(body.startsWith(driftIssueMarker('x').slice(0, 20))).toBe(true);
+      expect(body.startsWith(driftIssueHtmlMarker('x').slice(0, 20))).toBe(true);
       expect(body).not.toMatch(/(^|[^\w])@[a-z]|<script|\| forged \| row/i);
       expect(body.match(/<!-- starrocks-ha:seen /g)?.length).toBe(1);
       // Its own memory is read back, and nothing else.

@@ -8,8 +8,8 @@ import { type NodeStatement, nodeStatementText } from '#deploy/remote/starrocks/
 import { auditRecord, auditRecordText } from '#deploy/report/audit-record.ts';
 import { checkAnnotations, checkSummary } from '#deploy/report/check-summary.ts';
 import { problemText } from '#deploy/report/note-log.ts';
-import { liveProgress, plainProgress } from '#deploy/report/progress.ts';
-import { runLog } from '#deploy/report/run-log.ts';
+import { createLiveProgressView, createLogProgressView } from '#deploy/report/progress.ts';
+import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { reportJson } from '#deploy/report/run-report.ts';
 import { type Annotation, runAnnotations } from '#deploy/report/workflow-log.ts';
 import { hostileTexts } from '../planner/review/hostile.ts';
@@ -45,14 +45,14 @@ const event = (text: string) => ({ host: text, service: text, doing: text, since
 
 /** Lines for people who read a log or a terminal. */
 const plain: Readonly<Record<string, (text: string) => string>> = {
-  'the terminal': text => runLog(hostile(text), 'never'),
+  'the terminal': text => renderRunAsPlainText(hostile(text), 'never'),
   'a problem': text =>
     problemText({ code: 'E_SQL_REFUSED', host: text, step: text, message: text, hint: text, detail: [text] }),
-  'the progress in a log': text => written(write => plainProgress({ write }).show(event(text))),
+  'the progress in a log': text => written(write => createLogProgressView({ write }).show(event(text))),
   'the live progress': text =>
     written(write => {
       const size = () => ({ columns: 100, rows: 20 });
-      liveProgress({ write, size, now: () => 0, colour: 'never' }).show(event(text));
+      createLiveProgressView({ write, size, now: () => 0, colour: 'never' }).show(event(text));
     }),
   history: text => auditRecordText({ ...auditRecord(hostile(text), text, null), hosts: [text] }),
 };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { runScreen } from '#deploy/report/run-screen.ts';
-import { WaitTimer, withNodeDiagnosis } from '#deploy/run/waits.ts';
+import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
+import { addNodeDiagnosisToProblem, WaitTimer } from '#deploy/run/waits.ts';
 import { FEW_FILES, WRONG_VALUE } from '../diagnose/failed-starts.ts';
 import { BE, desired, diagnosed, worldWith } from '../diagnose/sick.ts';
 import { report } from './sample.ts';
@@ -15,8 +15,8 @@ async function failedDeploy(log: string): Promise<string> {
   const over = new WaitTimer().timeoutProblem({ kind: 'wait', service: 'starrocks-be', ...wait });
   if (over === null) throw new Error('the wait goes on');
   const nodes = v.backends.filter(({ key }) => key === BE);
-  const problem = await withNodeDiagnosis({ logs: async () => log }, over, nodes, v);
-  return runScreen(report({ outcome: 'failed', problems: [problem] }), 'never');
+  const problem = await addNodeDiagnosisToProblem({ logs: async () => log }, over, nodes, v);
+  return renderRunSummaryScreen(report({ outcome: 'failed', problems: [problem] }), 'never');
 }
 
 it('the screen of a failed start shows the whole line that names the cause, and what to change', async () => {
@@ -71,7 +71,7 @@ it('without a line of the log, the screen announces none', async () => {
 it('`diagnose` shows what it has seen, also where it knows no cause', () => {
   const log = 'F20261226 07:49:09.475435 139980530626944 starrocks_main.cpp:263] All disks are broken, exit';
   const diagnoses = diagnosed(BE, { ...crashing, log });
-  expect(runScreen(report({ mode: 'diagnose', outcome: 'differs', diagnoses }), 'never')).toContain(
+  expect(renderRunSummaryScreen(report({ mode: 'diagnose', outcome: 'differs', diagnoses }), 'never')).toContain(
     '✗ 10.0.0.2: The process exits soon after each start.\n  | 6 restarts: All disks are broken, exit\n',
   );
 });

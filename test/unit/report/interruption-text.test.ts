@@ -3,7 +3,7 @@ import type { ClientInterruption, StatementStats } from '#deploy/planner/verify/
 import { auditRecord, auditRecordText } from '#deploy/report/audit-record.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
-import { runLog } from '#deploy/report/run-log.ts';
+import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { report } from './sample.ts';
 
 const none = { count: 0, longest_seconds: 0, leader: null };
@@ -58,7 +58,7 @@ it('says of the record of an older release that it knows nothing of failures at 
 it('stands in the terminal, the job summary, the record and its history', () => {
   const told = report({ interruption: smooth });
   const sentence = interruptionText(smooth);
-  expect(runLog(told, 'never').trimEnd().split('\n').at(-2)).toBe(sentence);
+  expect(renderRunAsPlainText(told, 'never').trimEnd().split('\n').at(-2)).toBe(sentence);
   expect(jobSummary(told).split('\n')[2]).toBe(sentence);
   const record = auditRecord(told, '', null);
   expect(record.interruption).toEqual(smooth);

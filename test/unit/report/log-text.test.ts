@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { plainProgress } from '#deploy/report/progress.ts';
-import { runLog } from '#deploy/report/run-log.ts';
+import { createLogProgressView } from '#deploy/report/progress.ts';
+import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { escapeWorkflowCommands } from '#deploy/report/workflow-log.ts';
 import { hostileTexts } from '../planner/review/hostile.ts';
 import { hostile } from './sample.ts';
@@ -24,11 +24,11 @@ describe('the log of a step', () => {
     'holds no command of others: %s',
     (_name, text) => {
       let said = '';
-      const progress = plainProgress({ write: line => (said += escapeWorkflowCommands(line)) });
+      const progress = createLogProgressView({ write: line => (said += escapeWorkflowCommands(line)) });
       progress.show({ host: text, service: null, doing: text, since: 0 });
       progress.show({ host: 'a', service: text, doing: text, since: 0 });
       progress.print(text);
-      said += escapeWorkflowCommands(runLog(hostile(text), 'never')) + escapeWorkflowCommands(text);
+      said += escapeWorkflowCommands(renderRunAsPlainText(hostile(text), 'never')) + escapeWorkflowCommands(text);
       expect(said.split(/\r?\n/).filter(isCommand)).toEqual([]);
     },
   );

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '#deploy/base/error.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
-import { mergedProblemNotes, newNote, postponedNotes } from '#deploy/report/note.ts';
-import { noteInLog } from '#deploy/report/note-log.ts';
-import { noteAsListItem, noteAsParagraphs, noteInBox } from '#deploy/report/note-markdown.ts';
-import { fitNotes, noteOnScreen } from '#deploy/report/note-screen.ts';
+import { mergedProblemNotes, newNote, postponedChangeNotes } from '#deploy/report/note.ts';
+import { renderNoteForLog } from '#deploy/report/note-log.ts';
+import { noteAsAlertBoxLine, noteAsListItem, noteAsParagraphs } from '#deploy/report/note-markdown.ts';
+import { fitNotesToScreen, renderNoteForTerminal } from '#deploy/report/note-screen.ts';
 import { report } from './sample.ts';
 
 const hosts = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);
@@ -29,7 +29,7 @@ describe('one note', () => {
   });
 
   it('on the screen', () => {
-    expect(noteOnScreen(note, 'never').join('\n')).toMatchInlineSnapshot(`
+    expect(renderNoteForTerminal(note, 'never').join('\n')).toMatchInlineSnapshot(`
       "✗ 10.0.0.1–30: The BE exits soon after each start, and the leader has not shown
         it alive within 300 s. E_NOT_READY
         | error read config file.
@@ -38,7 +38,7 @@ describe('one note', () => {
   });
 
   it('in a log', () => {
-    expect(noteInLog(note, 'never')).toMatchInlineSnapshot(`
+    expect(renderNoteForLog(note, 'never')).toMatchInlineSnapshot(`
       "10.0.0.1–30: start starrocks-be: E_NOT_READY The BE exits soon after each start, and the leader has not shown it alive within 300 s.
           | error read config file.
           Correct be_conf."
@@ -46,7 +46,7 @@ describe('one note', () => {
   });
 
   it('in markdown', () => {
-    const forms = [noteAsListItem(note), noteInBox(note), ...noteAsParagraphs(note, undefined)];
+    const forms = [noteAsListItem(note), noteAsAlertBoxLine(note), ...noteAsParagraphs(note, undefined)];
     expect(forms).toMatchInlineSnapshot(`
       [
         "- \`E_NOT_READY\` 10.0.0.1–30: start starrocks-be: The BE exits soon after each start, and the leader has not shown it alive within 300 s. Correct be&#95;conf.
@@ -69,7 +69,7 @@ describe('the same problem on several machines', () => {
   });
 
   it('keeps all machines, if the message names none', () => {
-    const notes = postponedNotes(hosts.map(host => problemOn(host, 'The disk is full.')));
+    const notes = postponedChangeNotes(hosts.map(host => problemOn(host, 'The disk is full.')));
     expect(notes).toMatchObject([{ severity: 'warning', places: hosts, message: 'The disk is full.' }]);
   });
 
@@ -82,12 +82,12 @@ describe('the same problem on several machines', () => {
 it('a command stays on one line of the screen, however long it is', () => {
   const command = `echo ${'word '.repeat(30)}end`;
   const note = newNote({ severity: 'error', message: 'Missing.', command });
-  expect(noteOnScreen(note, 'never')).toEqual(['✗ Missing.', `  ${command}`]);
+  expect(renderNoteForTerminal(note, 'never')).toEqual(['✗ Missing.', `  ${command}`]);
 });
 
 it('a short note does not take the place of a more important one that does not fit', () => {
-  expect(fitNotes([['a'], ['b', 'b', 'b'], ['c']], 3)).toEqual({ lines: ['a'], omitted: '2 more to know. ' });
-  expect(fitNotes([['a', 'b', 'c']], 2)).toEqual({ lines: ['a', 'b'], omitted: '' });
+  expect(fitNotesToScreen([['a'], ['b', 'b', 'b'], ['c']], 3)).toEqual({ lines: ['a'], omitted: '2 more to know. ' });
+  expect(fitNotesToScreen([['a', 'b', 'c']], 2)).toEqual({ lines: ['a', 'b'], omitted: '' });
 });
 
 it('an @ before a space stays text among the folded problems of a summary', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { liveProgress, type ProgressScreen, plainProgress } from '#deploy/report/progress.ts';
+import { createLiveProgressView, createLogProgressView, type ProgressScreen } from '#deploy/report/progress.ts';
 
 /** A terminal that understands what the view sends: lines, cursor up, clear to the end. */
 function terminal(columns = 60, rows = 24) {
@@ -31,7 +31,7 @@ const event = (host: string, doing: string, since = 0, service: string | null = 
 
 test('one line per host says what it is doing and for how long, drawn over itself', () => {
   const { options, lines, at } = terminal();
-  const view = liveProgress(options);
+  const view = createLiveProgressView(options);
   view.show(event('10.0.0.1', 'uploading'));
   view.show(event('10.0.0.12', 'waiting for a heartbeat', 1000, 'starrocks-be'));
   at(61_000);
@@ -43,7 +43,7 @@ test('one line per host says what it is doing and for how long, drawn over itsel
 
 test('a line that is printed stays above', () => {
   const { options, lines } = terminal();
-  const view = liveProgress(options);
+  const view = createLiveProgressView(options);
   view.show(event('10.0.0.1', 'uploading'));
   view.print('wave 1: prepare');
   view.tick();
@@ -54,7 +54,7 @@ test('a line that is printed stays above', () => {
 
 test('it makes room for a question, and comes back below it with what happened meanwhile', () => {
   const { options, lines } = terminal();
-  const view = liveProgress(options);
+  const view = createLiveProgressView(options);
   view.show(event('10.0.0.1', 'connecting'));
   const show = view.hide();
   options.write('Passphrase: ');
@@ -70,7 +70,7 @@ test('it makes room for a question, and comes back below it with what happened m
 
 test('no line is wider than the terminal, and no view higher', () => {
   const { options, lines } = terminal(40, 8);
-  const view = liveProgress(options);
+  const view = createLiveProgressView(options);
   for (let at = 1; at <= 30; at++) view.show(event(`10.0.0.${at}`, `pulling 磁盘 ${'x'.repeat(100)}`, -at * 1000));
   expect(lines()).toHaveLength(6);
   expect(lines().at(-1)).toBe('… and 25 more');
@@ -80,13 +80,13 @@ test('no line is wider than the terminal, and no view higher', () => {
 
 test('what a host says cannot act on the terminal', () => {
   const { options, lines } = terminal();
-  liveProgress(options).show(event('10.0.0.1', 'a\u001b[2Jb\nc'));
+  createLiveProgressView(options).show(event('10.0.0.1', 'a\u001b[2Jb\nc'));
   expect(lines()).toEqual(['10.0.0.1  a\\x1b[2Jb\\nc 0.0s']);
 });
 
 test('elsewhere each event is a line that begins with its host, and a wait is told once', () => {
   const { options, lines } = terminal();
-  const view = plainProgress(options);
+  const view = createLogProgressView(options);
   view.show(event('10.0.0.1', 'uploading'));
   view.show(event('10.0.0.1', 'waiting', 0, 'starrocks-fe'));
   view.show(event('10.0.0.1', 'waiting', 0, 'starrocks-fe'));

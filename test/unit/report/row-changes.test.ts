@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { memberChangesTable, unchangedMembersText } from '#deploy/report/row-changes.ts';
+import { memberChangesTable, unchangedNodeCountSentence } from '#deploy/report/row-changes.ts';
 
 const change = { row: 'BE 10.0.0.1:9050', before: null, after: 'backend' };
 
@@ -10,7 +10,7 @@ it.each([
   // A first bootstrap.
   [2, 0, 'There are no other rows.'],
 ])('of %i changed rows and %i others', (changed, unchanged, text) => {
-  expect(unchangedMembersText({ changes: Array.from({ length: changed }, () => change), unchanged })).toBe(text);
+  expect(unchangedNodeCountSentence({ changes: Array.from({ length: changed }, () => change), unchanged })).toBe(text);
 });
 
 it.each([

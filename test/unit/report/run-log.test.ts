@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { jobSummary } from '#deploy/report/job-summary.ts';
-import { runLog } from '#deploy/report/run-log.ts';
+import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { mysqlTable, textWidth } from '#deploy/report/terminal-text.ts';
 import { hostile, report } from './sample.ts';
 
@@ -37,7 +37,7 @@ test('wide characters keep the table straight', () => {
 });
 
 test('it ends with the verdict, after steps, hosts and tables', () => {
-  const text = runLog(report(), 'never');
+  const text = renderRunAsPlainText(report(), 'never');
   expect(text).toContain('done      restart starrocks-be on 10.88.0.11 (12s): be.conf differs\n');
   expect(text).toContain('10.88.0.11  applied        starrocks-be: restart\n10.88.0.12  unchanged\n');
   expect(text).toContain('| 10.88.0.13_9010_1795437612987 | 10.88.0.13 | 9010 ');
@@ -47,7 +47,7 @@ test('it ends with the verdict, after steps, hosts and tables', () => {
 });
 
 test('findings and problems tell where, what and what to do', () => {
-  const text = runLog(
+  const text = renderRunAsPlainText(
     report({
       findings: [
         {
@@ -74,25 +74,25 @@ test('findings and problems tell where, what and what to do', () => {
 test('a plan says which rows it leads to, and a run that did something leaves them to its tables', () => {
   const rows = { changes: [{ row: 'BE 10.88.0.14:9050', before: null, after: 'backend' }], unchanged: 6 };
   const bar = { host: '10.88.0.14', service: 'starrocks-be', action: 'add', from: 0, to: 16 } as const;
-  const planned = runLog(report({ rows, timeline: [bar] }), 'never');
+  const planned = renderRunAsPlainText(report({ rows, timeline: [bar] }), 'never');
   expect(planned).toContain(
     'Rows of the cluster, before and after:\nBE 10.88.0.14:9050: no row → backend\n6 rows stay as before.\n',
   );
-  expect(runLog(report({ rows }), 'never')).not.toContain('Rows of the cluster');
+  expect(renderRunAsPlainText(report({ rows }), 'never')).not.toContain('Rows of the cluster');
 });
 
 test('colour is there when asked for, and never otherwise', () => {
-  expect(runLog(report(), 'always')).toContain('\u001b[32manalytics changed');
-  expect(runLog(report(), 'never')).not.toContain('\u001b');
+  expect(renderRunAsPlainText(report(), 'always')).toContain('\u001b[32manalytics changed');
+  expect(renderRunAsPlainText(report(), 'never')).not.toContain('\u001b');
 });
 
 test.each(['\u001b[2Jgone', 'a\rb', 'a\nb', '\u0007', '\u009b31m', '\u202eexe.txt'])(
   '%j cannot act on the terminal',
   text => {
-    const shown = runLog(hostile(text), 'never');
+    const shown = renderRunAsPlainText(hostile(text), 'never');
     // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
     expect(shown).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e]/);
-    expect(shown.split('\n').length).toBe(runLog(hostile('plain'), 'never').split('\n').length);
+    expect(shown.split('\n').length).toBe(renderRunAsPlainText(hostile('plain'), 'never').split('\n').length);
   },
 );
 
@@ -113,7 +113,7 @@ test('a plan says what each wave takes away and what is left', () => {
       { ...wave, title: 'restart BEs', impact },
     ],
   });
-  expect(runLog(planned, 'never')).toContain(
+  expect(renderRunAsPlainText(planned, 'never')).toContain(
     [
       'Down during each step, and what is left:',
       'restart BEs: 10.88.0.11/starrocks-be; 1 BE away, 2 of 3 replicas left; One more BE down could stop writes.',
@@ -122,12 +122,14 @@ test('a plan says what each wave takes away and what is left', () => {
       'CREATE TABLE fails.',
     ].join('\n'),
   );
-  expect(runLog(report(), 'never')).not.toContain('what is left');
+  expect(renderRunAsPlainText(report(), 'never')).not.toContain('what is left');
 });
 
 test('the monitoring has a row for each tool, with the address to open', () => {
   const tools = [{ Monitoring: 'grafana', URL: 'http://10.88.0.13:3000', State: 'answers' }];
-  expect(runLog(report({ tools }), 'never')).toContain('| grafana    | http://10.88.0.13:3000 | answers |');
+  expect(renderRunAsPlainText(report({ tools }), 'never')).toContain(
+    '| grafana    | http://10.88.0.13:3000 | answers |',
+  );
   expect(jobSummary(report({ tools }))).toContain('| grafana | http&#58;//10.88.0.13:3000 | answers |');
-  expect(runLog(report(), 'never')).not.toContain('Monitoring');
+  expect(renderRunAsPlainText(report(), 'never')).not.toContain('Monitoring');
 });

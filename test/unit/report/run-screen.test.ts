@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '#deploy/base/error.ts';
-import { mergeNotes, mergeSentences, problemNote } from '#deploy/report/note.ts';
-import { confirmationQuestion, runScreen } from '#deploy/report/run-screen.ts';
+import { mergeNotes, mergeSentencesAcrossHosts, problemNote } from '#deploy/report/note.ts';
+import { confirmationQuestion, renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { textWidth } from '#deploy/report/terminal-text.ts';
 import { days } from './days.ts';
 import { hostile, report } from './sample.ts';
@@ -10,7 +10,7 @@ const reports = { 3: days(3), 30: days(30) };
 const shown = (name: string, machines: 3 | 30 = 3): string => {
   const found = reports[machines][name];
   if (found === undefined) throw new Error(`no ${name}`);
-  return runScreen(found, 'never');
+  return renderRunSummaryScreen(found, 'never');
 };
 
 describe.each([3, 30] as const)('with %i machines', machines => {
@@ -82,14 +82,14 @@ it('a question names its danger', () => {
 
 it('a change that is in no commit is named before the question', () => {
   const uncommitted = { ...reports[3]['one key changed'], uncommitted: true };
-  expect(runScreen(report(uncommitted), 'never')).toContain(
+  expect(renderRunSummaryScreen(report(uncommitted), 'never')).toContain(
     '! This change is in no commit: the next deploy from main takes it back.\n',
   );
 });
 
 it('a failure shows the lines of the log that explain it, however many there are', () => {
   const problem = { code: 'E_FE_NOT_READY', host: '10.0.0.12', step: 'restart starrocks-fe' } as const;
-  const text = runScreen(
+  const text = renderRunSummaryScreen(
     report({
       outcome: 'failed',
       problems: [
@@ -103,7 +103,7 @@ it('a failure shows the lines of the log that explain it, however many there are
 });
 
 it.each(['\u001b[2Jgone', 'a\rb', `${'long '.repeat(900)}`])('%j can neither act on the terminal nor fill it', text => {
-  const lines = runScreen(hostile(text), 'never').split('\n');
+  const lines = renderRunSummaryScreen(hostile(text), 'never').split('\n');
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
   expect(lines.join('')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
   expect(lines.length).toBeLessThanOrEqual(24);
@@ -111,10 +111,9 @@ it.each(['\u001b[2Jgone', 'a\rb', `${'long '.repeat(900)}`])('%j can neither act
 
 it('a danger of several machines is told once', () => {
   const texts = ['10.0.0.11', '10.0.0.12', '10.0.0.1'].map(host => `Docker on ${host} may give 1024 open files.`);
-  expect(mergeSentences([...texts, 'Nobody saw it.'], new Set(['10.0.0.1', '10.0.0.11', '10.0.0.12']))).toEqual([
-    'Docker on 10.0.0.11 may give 1024 open files. The same on 10.0.0.12, 10.0.0.1.',
-    'Nobody saw it.',
-  ]);
+  expect(
+    mergeSentencesAcrossHosts([...texts, 'Nobody saw it.'], new Set(['10.0.0.1', '10.0.0.11', '10.0.0.12'])),
+  ).toEqual(['Docker on 10.0.0.11 may give 1024 open files. The same on 10.0.0.12, 10.0.0.1.', 'Nobody saw it.']);
 });
 
 describe('a machine whose address is the beginning of another one', () => {
@@ -128,7 +127,7 @@ describe('a machine whose address is the beginning of another one', () => {
 
   it('is named with its problem, also where that speaks of the other one', () => {
     const failed = report({ outcome: 'refused', problems: [silent('10.0.0.1', '10.0.0.12')] });
-    const text = runScreen(failed, 'never').replace(/\s+/g, ' ');
+    const text = renderRunSummaryScreen(failed, 'never').replace(/\s+/g, ' ');
     expect(text).toContain('nothing was changed: 10.0.0.1: The helper 10.0.0.12 does not answer.');
     expect(text).toContain('✗ 10.0.0.1: The helper 10.0.0.12 does not answer.');
   });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { timedOutAnswer } from '#deploy/planner/world/liveness.ts';
-import { unknown, type World } from '#deploy/planner/world/world.ts';
-import { runScreen } from '#deploy/report/run-screen.ts';
+import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { cluster, deployed, emptyWorld, stopped } from '../planner/plan/worlds.ts';
 import { reportOf, unasked } from './days.ts';
 
@@ -10,7 +10,7 @@ const running = deployed(desired);
 const OFF = '10.0.0.3';
 
 const status = (world: World, unreached: readonly string[] = []): string =>
-  runScreen({ ...reportOf('status', desired, world, unreached), advice: [] }, 'never');
+  renderRunSummaryScreen({ ...reportOf('status', desired, world, unreached), advice: [] }, 'never');
 
 const withoutNodes = (world: World, address: string): World =>
   stopped(stopped(world, address, 'starrocks-fe'), address, 'starrocks-be');
@@ -19,7 +19,7 @@ describe('while one machine is off, and the other FEs accept no session', () => 
   const off = unasked(withoutNodes(running, OFF), [OFF]);
   const slow: World = {
     ...off,
-    hosts: { ...off.hosts, [OFF]: unknown('EHOSTUNREACH') },
+    hosts: { ...off.hosts, [OFF]: unknownWithReason('EHOSTUNREACH') },
     answers: {
       ...off.answers,
       '10.0.0.1/starrocks-fe': timedOutAnswer(20_000),
@@ -51,7 +51,9 @@ describe('while one machine is off, and the other FEs accept no session', () => 
   });
 
   it('nobody knows whether an FE leads, if none has returned the rows', () => {
-    expect(status({ ...slow, cluster: unknown("no FE returned the leader's rows") }, [OFF])).toMatchInlineSnapshot(`
+    expect(
+      status({ ...slow, cluster: unknownWithReason("no FE returned the leader's rows") }, [OFF]),
+    ).toMatchInlineSnapshot(`
       "analytics: it is not known whether an FE leads. 0 of 3 FEs and 2 of 3 BEs
       answer, none on 10.0.0.3.
 
@@ -100,7 +102,7 @@ it('a slow node is an error of a cluster that is whole otherwise', () => {
 
 describe('after `stop`', () => {
   const addresses = desired.hosts.map(({ address }) => address);
-  const world = { ...addresses.reduce(withoutNodes, running), cluster: unknown('10.0.0.1:9030 is closed') };
+  const world = { ...addresses.reduce(withoutNodes, running), cluster: unknownWithReason('10.0.0.1:9030 is closed') };
   const report = reportOf('status', desired, world);
 
   it('each node has one cause, which the screen tells once', () => {
@@ -132,5 +134,7 @@ describe('after `stop`', () => {
 
 it('a compute node beside a BE counts too', () => {
   const mixed = cluster([{ cn: 'cn' }, {}, {}]);
-  expect(runScreen(reportOf('status', mixed, deployed(mixed)), 'never')).toContain('All 3 FEs, 3 BEs and 1 CN run.');
+  expect(renderRunSummaryScreen(reportOf('status', mixed, deployed(mixed)), 'never')).toContain(
+    'All 3 FEs, 3 BEs and 1 CN run.',
+  );
 });

@@ -3,8 +3,8 @@ import { publishDriftIssue } from '#deploy/action/action.ts';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { driftRows } from '#deploy/report/drift-issue.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
-import { runLog } from '#deploy/report/run-log.ts';
-import { durationText, hasChanges, runVerdict } from '#deploy/report/verdict.ts';
+import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
+import { durationText, hasChanges, runResultSentence } from '#deploy/report/verdict.ts';
 import { runAnnotations } from '#deploy/report/workflow-log.ts';
 import { report } from './sample.ts';
 
@@ -12,22 +12,24 @@ const hosts = (...outcomes: ('failed' | 'not-reached' | 'applied' | 'planned')[]
   outcomes.map((outcome, at) => ({ address: `10.88.0.${at}`, outcome, why: '', services: [] }));
 
 test('a run in one sentence', () => {
-  expect(runVerdict(report({ outcome: 'unchanged' }))).toBe('analytics is as declared. All 3 FEs and 3 BEs run.');
+  expect(runResultSentence(report({ outcome: 'unchanged' }))).toBe(
+    'analytics is as declared. All 3 FEs and 3 BEs run.',
+  );
   const headline = 'restarts 1 BE (load_tracking_url_ttl 1 → 2)';
   const planned = { outcome: 'differs', steps: [], headline } as const;
-  expect(runVerdict(report({ mode: 'plan', ...planned }))).toBe(`analytics: ${headline}.`);
+  expect(runResultSentence(report({ mode: 'plan', ...planned }))).toBe(`analytics: ${headline}.`);
   const problems = [{ code: 'E_X' as const, host: '10.88.0.1', step: null, message: 'It is down.', hint: 'Start it.' }];
-  expect(runVerdict(report({ outcome: 'refused', problems }))).toBe(
+  expect(runResultSentence(report({ outcome: 'refused', problems }))).toBe(
     'analytics: deploy refused, nothing was changed: 10.88.0.1: It is down.',
   );
-  expect(runVerdict(report({ outcome: 'failed', problems, hosts: hosts('failed', 'not-reached', 'failed') }))).toBe(
-    'analytics: deploy failed on 10.88.0.1: It is down.',
-  );
+  expect(
+    runResultSentence(report({ outcome: 'failed', problems, hosts: hosts('failed', 'not-reached', 'failed') })),
+  ).toBe('analytics: deploy failed on 10.88.0.1: It is down.');
 });
 
 test('a look at a cluster that a run changes says so, and the drift issue is left as it is', async () => {
   const locked = report({ mode: 'drift', outcome: 'locked' });
-  expect(runVerdict(locked)).toBe('analytics was not checked: another run is changing it.');
+  expect(runResultSentence(locked)).toBe('analytics was not checked: another run is changing it.');
   const nobody = { GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: 'http://127.0.0.1:1' };
   expect(await publishDriftIssue(locked, 'token', nobody)).toBe(
     'The issue was not updated, because another run is changing the cluster.',
@@ -43,7 +45,7 @@ test('a failure that only verify found tells the first error', () => {
     { kind: 'silent', severity: 'warning', ...finding, node: 'x' },
     { kind: 'no-leader', severity: 'error', ...finding },
   ] as const;
-  expect(runVerdict(report({ outcome: 'failed', findings }))).toContain(
+  expect(runResultSentence(report({ outcome: 'failed', findings }))).toContain(
     'The cluster: expected one leader, found none.',
   );
 });
@@ -63,18 +65,18 @@ test('durations', () => {
 test('a deploy to some hosts does not call the others as declared', () => {
   const elsewhere = ['10.88.0.12', '10.88.0.13'];
   const others = 'Not yet as declared: 10.88.0.12, 10.88.0.13. A deploy without --hosts and --service changes them.';
-  expect(runVerdict(report({ outcome: 'unchanged', elsewhere }))).toBe(
+  expect(runResultSentence(report({ outcome: 'unchanged', elsewhere }))).toBe(
     `analytics: nothing to do on the chosen hosts. ${others}`,
   );
-  expect(runVerdict(report({ elsewhere }))).toBe(
+  expect(runResultSentence(report({ elsewhere }))).toBe(
     `analytics changed on 1 of 3 hosts, which are now as declared. ${others}`,
   );
   const many = Array.from({ length: 30 }, (_, at) => `10.88.1.${at}`);
-  expect(runVerdict(report({ elsewhere: many }))).toContain('10.88.1.4 and 25 more.');
+  expect(runResultSentence(report({ elsewhere: many }))).toContain('10.88.1.4 and 25 more.');
 });
 
 test('a stop says what the next deploy does', () => {
-  expect(runVerdict(report({ mode: 'stop' }))).toBe(
+  expect(runResultSentence(report({ mode: 'stop' }))).toBe(
     'analytics: stop done, 1 step on 1 host. The next deploy starts what was stopped; `maintenance: true` at a host in cluster.yaml keeps it down.',
   );
 });
@@ -90,13 +92,13 @@ test('a deploy that leaves something for later says so, what for, and whether th
   const left = '2 changes are left for later: Restarting 10.88.0.11 causes an outage.';
   const done = report({ outcome: 'differs', waiting });
   const idle = report({ outcome: 'differs', waiting, steps: [], hosts: [] });
-  expect([done, idle].map(runVerdict)).toEqual([
+  expect([done, idle].map(runResultSentence)).toEqual([
     `analytics changed on 1 of 3 hosts. ${left}`,
     `analytics: nothing can be done now. ${left}`,
   ]);
   expect([done, idle].map(hasChanges)).toEqual([true, false]);
   expect(exitCodeOfReport(idle)).toBe(2);
-  expect(runLog(idle, 'never')).toContain(
+  expect(renderRunAsPlainText(idle, 'never')).toContain(
     'left for later: E_OUTAGE Restarting 10.88.0.11 causes an outage. The same on 10.88.0.12.\n    Allow it.\n',
   );
   expect(jobSummary(idle)).toContain(

@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { deflateRawSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { approvalOf } from '#deploy/planner/plan/approval.ts';
+import { approvalForPlan } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { decodeApproval, encodeApproval } from '#deploy/run/approval.ts';
 import { cluster, emptyWorld, everything } from '../planner/plan/worlds.ts';
 
 const desired = cluster([{}]);
-const approval = approvalOf(desired, makePlan(desired, emptyWorld(desired), everything));
+const approval = approvalForPlan(desired, makePlan(desired, emptyWorld(desired), everything));
 const [step] = approval.steps;
 const packed = (value: unknown): string => deflateRawSync(JSON.stringify(value)).toString('base64');
 
@@ -67,7 +67,7 @@ describe('the input approved', () => {
       [fe, ...be].flatMap(service => (service === null ? [] : [{ address, service: service.name }])),
     );
     const outage = 'writes to tablets of which another replica is away, until it is back';
-    const all = approvalOf(wanted, {
+    const all = approvalForPlan(wanted, {
       digest: createHash('sha256').update('plan').digest('hex'),
       waves: [
         {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { buildView, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
+import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { waitForTabletRepairs } from '#deploy/run/tablet-waits.ts';
 import { cluster, deployed, everything, meets, stopped, withRows } from '../planner/plan/worlds.ts';
@@ -17,7 +17,7 @@ async function waits(desired: ReturnType<typeof three>, counts: readonly number[
   const told: (string | null)[] = [];
   let looks = 0;
   const after = await waitForTabletRepairs(
-    buildView({ desired, world: start, request: everything, memory: initialRunMemory(start) }),
+    buildView({ desired, world: start, request: everything, memory: initialRunProgress(start) }),
     {
       steps,
       patienceMs: 100,

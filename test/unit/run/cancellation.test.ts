@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { GRACE_MS, GracePeriod } from '#deploy/run/cancellation.ts';
+import { CANCELLATION_DEADLINES_MS, GracePeriod } from '#deploy/run/cancellation.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -32,7 +32,7 @@ describe('a run that may be cancelled', () => {
   });
 
   it('ends before a runner kills it, ten seconds after it asked', () => {
-    expect(Math.max(...Object.values(GRACE_MS))).toBeLessThan(8000);
+    expect(Math.max(...Object.values(CANCELLATION_DEADLINES_MS))).toBeLessThan(8000);
   });
 
   it('takes what comes in time, and the failure of what fails', async () => {

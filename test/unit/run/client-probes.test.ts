@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Operation } from '#deploy/planner/world/operation.ts';
 import { BACKEND_PROBE_SQL } from '#deploy/remote/starrocks/probe-statements.ts';
 import { ClientProbes } from '#deploy/run/client-probes.ts';
-import type { Fleet } from '#deploy/run/contract.ts';
+import type { FleetOperations } from '#deploy/run/contract.ts';
 import { cluster, deployed } from '../planner/plan/worlds.ts';
 import { type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';
 
@@ -33,7 +33,12 @@ afterEach(async () => {
 });
 
 const world = deployed(cluster([{}, {}]));
-const fleet: Fleet = { locked: new Set(), observe: async () => world, run: () => work(), logs: async () => '' };
+const fleet: FleetOperations = {
+  locked: new Set(),
+  observe: async () => world,
+  run: () => work(),
+  logs: async () => '',
+};
 const run = (operation: Operation) => probes.watch(fleet).run(operation, 'observe');
 const restart = (service: 'starrocks-fe' | 'starrocks-be') =>
   run({ kind: 'restart', host: FIRST, service, expects: '' });

@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '#deploy/base/error.ts';
-import { approvalOf } from '#deploy/planner/plan/approval.ts';
+import { approvalForPlan } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
-import { type Container, known, unknown, type World } from '#deploy/planner/world/world.ts';
-import type { Fleet, ProgressCallback } from '#deploy/run/contract.ts';
+import { type Container, knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { FleetOperations, ProgressCallback } from '#deploy/run/contract.ts';
 import { converge } from '#deploy/run/converge.ts';
 import {
   becomes,
@@ -23,7 +23,7 @@ import {
 } from '../planner/plan/worlds.ts';
 
 /** Machines that do what the planner's model says operations do. */
-class ModelFleet implements Fleet {
+class ModelFleet implements FleetOperations {
   world: World;
   readonly done: Operation[] = [];
   readonly locked: ReadonlySet<string>;
@@ -73,7 +73,7 @@ class ModelFleet implements Fleet {
     const { value: rows } = world.cluster;
     return {
       ...world,
-      cluster: known({
+      cluster: knownValue({
         ...rows,
         frontends: rows.frontends.map(row => {
           const time = this.#starts.get(`${row.host} fe`);
@@ -170,7 +170,9 @@ describe('converge', () => {
     const deaf = async (): Promise<World> => {
       const world = await look();
       const busy = silent && fleet.done.some(operation => operation.kind === 'activate');
-      return busy ? { ...world, hosts: { ...world.hosts, '10.0.0.3': unknown('no answer within 20 s') } } : world;
+      return busy
+        ? { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no answer within 20 s') } }
+        : world;
     };
     fleet.observe = deaf;
     const first = await go(desired, fleet);
@@ -310,7 +312,7 @@ describe('converge', () => {
   it('does what was approved and stops before what was not, and shows both', async () => {
     const desired = cluster([{ be_conf: 'x' }, { be_conf: 'x' }, {}]);
     const world = meets(desired, deployed(three));
-    const whole = approvalOf(desired, makePlan(desired, world, everything));
+    const whole = approvalForPlan(desired, makePlan(desired, world, everything));
     const approved = { ...whole, steps: whole.steps.filter(step => step.host === '10.0.0.1') };
     const fleet = new ModelFleet(desired, world);
     const policy = { approved, onProgress: quiet, signal: never };
@@ -332,7 +334,7 @@ describe('converge', () => {
   it('stops before a step that became necessary while it ran and that nobody approved', async () => {
     const desired = cluster([{ be_conf: 'x' }, {}, {}]);
     const world = meets(desired, deployed(three));
-    const approved = approvalOf(desired, makePlan(desired, world, everything));
+    const approved = approvalForPlan(desired, makePlan(desired, world, everything));
     const fleet = new ModelFleet(desired, world);
     fleet.before = operation => {
       if (operation.kind === 'stage') fleet.world = stopped(fleet.world, '10.0.0.3', 'starrocks-be');

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { diagnosisProbeQuestions } from '#deploy/diagnose/evidence.ts';
+import { probesForDiagnosis } from '#deploy/diagnose/evidence.ts';
 import type { ClusterMachines } from '#deploy/run/fleet.ts';
 import { diagnoseRun } from '#deploy/run/probe-machines.ts';
 import { newRunState, type RunOptions } from '#deploy/run/run-state.ts';
@@ -11,7 +11,7 @@ it('a secret in a log is struck out before the line is cut in the middle of it',
   const world = worldWith(FE, {});
   const line = `ERROR ${'x'.repeat(280)} ${SECRET} Permission denied`;
   const answer = (address: string): string => {
-    const texts = (diagnosisProbeQuestions(desired, world).get(address) ?? []).map(({ kind }) =>
+    const texts = (probesForDiagnosis(desired, world).get(address) ?? []).map(({ kind }) =>
       kind === 'log' ? line : '',
     );
     const lines = [['begin', 'starrocks-ha\n'], ...texts.map(text => ['answer', text]), ['end', 'ok\n']];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type LockOwner, unknown, type World } from '#deploy/planner/world/world.ts';
+import { type LockOwner, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import type { ProgressCallback } from '#deploy/run/contract.ts';
 import { type LockableMachines, lockHosts } from '#deploy/run/locks.ts';
 import { cluster, deployed, emptyMachine, emptyWorld, withMachine } from '../planner/plan/worlds.ts';
@@ -56,7 +56,10 @@ function lock(locks: Locks, desired: ClusterJson, world: World, touched: readonl
 
 const silent = (world: World, ...addresses: readonly string[]): World => ({
   ...world,
-  hosts: { ...world.hosts, ...Object.fromEntries(addresses.map(address => [address, unknown('connection refused')])) },
+  hosts: {
+    ...world.hosts,
+    ...Object.fromEntries(addresses.map(address => [address, unknownWithReason('connection refused')])),
+  },
 });
 
 const last = (...parts: readonly number[]): string[] => parts.map(part => `10.0.0.${part}`);

@@ -3,10 +3,10 @@ import { DeployError, type Problem } from '#deploy/base/error.ts';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { failsWorkflowJob, hasChanges, runVerdict } from '#deploy/report/verdict.ts';
+import { failsWorkflowJob, hasChanges, runResultSentence } from '#deploy/report/verdict.ts';
 import type { StepRecord } from '#deploy/run/contract.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState, type RunState } from '#deploy/run/run-state.ts';
@@ -70,7 +70,7 @@ function hosts(...given: Parameters<typeof reported>): string[] {
 describe('what a plan that restarts BEs warns of', () => {
   const totals = (tablets: number, replicas: number): World => {
     if (!world.cluster.known) throw new Error(world.cluster.reason);
-    return { ...world, cluster: known({ ...world.cluster.value, tablets, replicas }) };
+    return { ...world, cluster: knownValue({ ...world.cluster.value, tablets, replicas }) };
   };
 
   it('is that some tables have fewer replicas than the cluster counts on', () => {
@@ -170,7 +170,7 @@ describe('a run that leaves one machine alone', () => {
       true,
     ]);
     const title = 'analytics: restarts 2 BEs (starrocks-be.env differs), and then fails on 10.0.0.2';
-    expect(runVerdict(report)).toContain(`${title}: FE heap`);
+    expect(runResultSentence(report)).toContain(`${title}: FE heap`);
     expect(jobSummary(report)).toContain(`## ❌ ${title}\n`);
   });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { oldComposeFileNotes } from '#deploy/run/make-report.ts';
+import { obsoleteComposeFileWarnings } from '#deploy/run/make-report.ts';
 import { cluster, deployed } from '../planner/plan/worlds.ts';
 
 it('a person who hands a cluster over is told which files would start it again', () => {
@@ -35,8 +35,8 @@ it('a person who hands a cluster over is told which files would start it again',
     ]),
   );
   const before = { ...world, hosts };
-  expect(oldComposeFileNotes({ mode: 'adopt', desired }, before)).toEqual([
+  expect(obsoleteComposeFileWarnings({ mode: 'adopt', desired }, before)).toEqual([
     `${file} on 10.0.0.1–3 is no longer used: rename it.`,
   ]);
-  expect(oldComposeFileNotes({ mode: 'deploy', desired }, before)).toEqual([]);
+  expect(obsoleteComposeFileWarnings({ mode: 'deploy', desired }, before)).toEqual([]);
 });

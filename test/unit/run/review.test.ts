@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findClusters } from '#compiler/command/find-clusters.ts';
 import {
-  commentOnFailedReview,
-  commentsOnRemovedClusters,
+  buildFailedReviewComment,
+  buildRemovedClusterComments,
   publishReviewComment,
   reviewPullRequest,
 } from '#deploy/action/review.ts';
@@ -130,12 +130,12 @@ describe('a pull request', () => {
     const places = { clusterFile: 'clusters/production/cluster.yaml', generated: 'clusters/production/generated' };
     const found = await reviewPullRequest({ ...input, ...places }, event(git('rev-parse', 'HEAD'), opened));
     expect([found.headline, found.changes]).toEqual(['changes nothing on any machine', false]);
-    expect(await commentsOnRemovedClusters(findClusters('.'), '', event('', opened))).toEqual([]);
+    expect(await buildRemovedClusterComments(findClusters('.'), '', event('', opened))).toEqual([]);
   });
 
   it('that removes a cluster is told that its machines run on', async () => {
     const opened = commit(yaml(three));
-    const removed = (file: string) => commentsOnRemovedClusters([{ declares: null, file }], '', event('', opened));
+    const removed = (file: string) => buildRemovedClusterComments([{ declares: null, file }], '', event('', opened));
     // Its file is there, and has an error.
     expect(await removed('cluster.yaml')).toEqual([]);
     const [told, ...more] = await removed('clusters/staging/cluster.yaml');
@@ -204,7 +204,7 @@ describe('a pull request', () => {
     );
     expect(problem?.code).toBe(code);
     if (problem === null) throw new Error('it was reviewed');
-    const told = await commentOnFailedReview(problem, input, event(head, baseOf(opened)));
+    const told = await buildFailedReviewComment(problem, input, event(head, baseOf(opened)));
     if (told === null) throw new Error('nobody knows whose plan this is');
     const server = await GitHubServer.start();
     try {
@@ -234,6 +234,6 @@ describe('a pull request', () => {
       message: 'It is missing.',
       hint: '',
     };
-    expect(await commentOnFailedReview(problem, input, event(git('rev-parse', 'HEAD'), ''))).toBeNull();
+    expect(await buildFailedReviewComment(problem, input, event(git('rev-parse', 'HEAD'), ''))).toBeNull();
   });
 });

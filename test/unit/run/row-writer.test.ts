@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { errorHeadline } from '#deploy/remote/starrocks/sql-failure.ts';
-import type { WriteKind } from '#deploy/remote/starrocks/write-check-tables.ts';
+import type { TestWriteMethod } from '#deploy/remote/starrocks/write-check-tables.ts';
 import { dropLeftoverTestRows, TestRowWriter } from '#deploy/run/row-writer.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';
 import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../remote/starrocks/fake-loads.ts';
@@ -17,7 +17,7 @@ let trouble: (sql: string) => Answer | null;
 let troubleAtBe: (rows: string) => HttpAnswer | null;
 let troubleAtFe: () => HttpAnswer | null;
 /** How each write ended: why it failed, or null. */
-let ends: Record<WriteKind, (string | null)[]>;
+let ends: Record<TestWriteMethod, (string | null)[]>;
 
 beforeEach(async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
@@ -75,7 +75,7 @@ const access = {
 async function writes(inserts: number, backends = 3): Promise<TestRowWriter> {
   const measure = async (kind: string, send: () => Promise<unknown>) => {
     const end = await send().then(() => null, errorHeadline);
-    ends[kind as WriteKind].push(end);
+    ends[kind as TestWriteMethod].push(end);
     return end;
   };
   const probes = { isAway: () => false, measure };

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
-import { unknown, type World } from '#deploy/planner/world/world.ts';
+import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import type { MachineSession } from '#deploy/remote/machine/session.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { cluster, deployed, meets, withRows } from '../planner/plan/worlds.ts';
@@ -99,7 +99,7 @@ it('begins again where a leader is elected only under the lock, and names a mach
   const world = { ...led, hosts: Object.fromEntries(Object.entries(led.hosts).slice(0, 3)) };
   inHistory = four.hosts.slice(3);
   vi.spyOn(ClusterMachines.prototype, 'connect')
-    .mockResolvedValueOnce({ ...world, cluster: unknown('no FE leads') })
+    .mockResolvedValueOnce({ ...world, cluster: unknownWithReason('no FE leads') })
     .mockResolvedValue(world);
   lockable(world);
   vi.spyOn(ClusterMachines.prototype, 'observe').mockResolvedValue(world);

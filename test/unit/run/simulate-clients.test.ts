@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { WrittenRows } from '#deploy/planner/verify/interruption.ts';
+import type { WriteProbeRowCounts } from '#deploy/planner/verify/interruption.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { ClusterMachines } from '#deploy/run/fleet.ts';
@@ -12,7 +12,7 @@ const none = { count: 0, longest_seconds: 0, leader: null };
 const measured = { probes: 10, failed: {}, reads: none, writes: none };
 
 /** What a run learns from clients that have found this. */
-const ended = (rows?: WrittenRows) =>
+const ended = (rows?: WriteProbeRowCounts) =>
   stopSimulatedClients(
     { signal: new AbortController().signal },
     { probes: { end: () => measured }, ...(rows && { rows: { finish: async () => rows, failure: 'No alive nodes' } }) },

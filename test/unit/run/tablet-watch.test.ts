@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { UnhealthyTablet } from '#deploy/planner/world/unhealthy-tablets.ts';
-import { type Known, known, unknown } from '#deploy/planner/world/world.ts';
-import { TabletWatch } from '#deploy/run/tablet-waits.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
+import { UnhealthyTabletMonitor } from '#deploy/run/tablet-waits.ts';
 import { cluster, deployed, meets, plannedSteps, uploaded, withUnhealthy } from '../planner/plan/worlds.ts';
 
 const [one, two, three] = ['10.0.0.1:9050', '10.0.0.2:9050', '10.0.0.3:9050'];
@@ -19,7 +19,7 @@ const lagging = (more: Partial<UnhealthyTablet> = {}): UnhealthyTablet => ({
   ...more,
 });
 
-type Answer = Known<readonly UnhealthyTablet[]>;
+type Answer = KnownOrUnknown<readonly UnhealthyTablet[]>;
 
 /** The first BE is to restart, while the leader gives these answers; the last one stays. */
 function watching(answers: readonly Answer[], { limitMs = 60_000, policy = {}, says = null as string | null } = {}) {
@@ -27,8 +27,8 @@ function watching(answers: readonly Answer[], { limitMs = 60_000, policy = {}, s
   const world = withUnhealthy(uploaded(desired, meets(desired, deployed(declared('')))), 1);
   const told: (string | null)[] = [];
   let asked = 0;
-  const watch = new TabletWatch({
-    tablets: async () => answers[Math.min(asked++, answers.length - 1)] ?? known([]),
+  const watch = new UnhealthyTabletMonitor({
+    tablets: async () => answers[Math.min(asked++, answers.length - 1)] ?? knownValue([]),
     cloneError: async () => says,
     onProgress: ({ doing }) => void told.push(doing),
     limitMs,
@@ -41,7 +41,11 @@ function watching(answers: readonly Answer[], { limitMs = 60_000, policy = {}, s
 
 describe('the stop of a BE', () => {
   it('waits while it would cost a tablet its majority, though the tablet was unhealthy before the run', async () => {
-    const { holdsBack, told } = watching([known([lagging()]), known([lagging({ versions_behind: 3 })]), known([])]);
+    const { holdsBack, told } = watching([
+      knownValue([lagging()]),
+      knownValue([lagging({ versions_behind: 3 })]),
+      knownValue([]),
+    ]);
     expect([await holdsBack(), await holdsBack(), await holdsBack()]).toEqual([true, true, false]);
     expect(told).toEqual([
       'waiting until 10.0.0.1/starrocks-be may stop: shop.orders lags by 40 versions',
@@ -50,7 +54,7 @@ describe('the stop of a BE', () => {
   });
 
   it('waits while the leader does not show the unhealthy tablets', async () => {
-    expect(await watching([unknown('no answer within 20 s')]).holdsBack()).toBe(true);
+    expect(await watching([unknownWithReason('no answer within 20 s')]).holdsBack()).toBe(true);
   });
 
   it.each<[string, Partial<UnhealthyTablet>]>([
@@ -59,16 +63,16 @@ describe('the stop of a BE', () => {
     ['the table has two replicas', { wanted: 2 }],
     ["the table is one of StarRocks' own", { is_own: true }],
   ])('does not wait if %s', async (_why, tablet) => {
-    expect(await watching([known([lagging(tablet)])]).holdsBack()).toBe(false);
+    expect(await watching([knownValue([lagging(tablet)])]).holdsBack()).toBe(false);
   });
 
   it('does not wait if cluster.yaml allows an outage', async () => {
-    expect(await watching([known([lagging()])], { policy: { allow_outage: true } }).holdsBack()).toBe(false);
+    expect(await watching([knownValue([lagging()])], { policy: { allow_outage: true } }).holdsBack()).toBe(false);
   });
 
   it("fails after the limit with the table, what would help, and StarRocks' own words", async () => {
     const says = 'consecutive full clone needs to delay';
-    expect(await watching([known([lagging()])], { limitMs: 0, says }).holdsBack()).toMatchObject({
+    expect(await watching([knownValue([lagging()])], { limitMs: 0, says }).holdsBack()).toMatchObject({
       code: 'E_NOT_READY',
       message: expect.stringContaining('shop.orders lags by 40 versions'),
       hint: expect.stringMatching(/"consecutive full clone needs to delay".*Pause the loads into shop\.orders/),
@@ -78,7 +82,7 @@ describe('the stop of a BE', () => {
 
 it('names the tables that lag most, and how each has changed', async () => {
   const tables = (...lags: number[]) =>
-    known(lags.map((lag, at) => lagging({ table: `d.t${at}`, versions_behind: lag })));
+    knownValue(lags.map((lag, at) => lagging({ table: `d.t${at}`, versions_behind: lag })));
   const { watch, v } = watching([tables(5, 9, 0), tables(12, 9, 0), tables(0)]);
   expect([await watch.describe(v), await watch.describe(v), await watch.describe(v)]).toEqual([
     'd.t1 lags by 9 versions, d.t0 lags by 5 versions and 1 more',

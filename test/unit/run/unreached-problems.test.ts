@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { unknown } from '#deploy/planner/world/world.ts';
-import { unreachedMachineProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
+import { unknownWithReason } from '#deploy/planner/world/world.ts';
+import { omitSideEffectsOfUnreachableHosts, unreachedMachineProblems } from '#deploy/run/unreached-problems.ts';
 import { cluster, emptyWorld, everything } from '../planner/plan/worlds.ts';
 
 const failure = (code: 'E_HOST_KEY_UNKNOWN' | 'E_UNREACHABLE', host: string): [string, DeployError] => [
@@ -33,12 +33,14 @@ describe('machines that were not reached', () => {
 
   it('are no reason for a word about data', () => {
     const desired = cluster([{}, {}, {}]);
-    const hosts = Object.fromEntries(desired.hosts.map(({ address }) => [address, unknown('its key is not known')]));
+    const hosts = Object.fromEntries(
+      desired.hosts.map(({ address }) => [address, unknownWithReason('its key is not known')]),
+    );
     const { problems } = makePlan(desired, { ...emptyWorld(desired), hosts }, everything);
     expect(problems).toHaveLength(1);
     expect(JSON.stringify(problems)).not.toMatch(/data away|recovery/);
     const unreached = unreachedMachineProblems(new Map([failure('E_UNREACHABLE', '10.0.0.1')]), null);
-    expect(withoutFollowUpProblems(problems, unreached)).toEqual([]);
-    expect(withoutFollowUpProblems(problems, [])).toEqual(problems);
+    expect(omitSideEffectsOfUnreachableHosts(problems, unreached)).toEqual([]);
+    expect(omitSideEffectsOfUnreachableHosts(problems, [])).toEqual(problems);
   });
 });

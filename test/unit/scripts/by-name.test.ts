@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { adaptToHostNameOrIpv6 } from '#compiler/emit/host-folder.ts';
+import { rewriteIpv4TemplateForAddress } from '#compiler/emit/host-folder.ts';
 import beEntrypoint from '#compiler/scripts/be-entrypoint.sh';
 import feEntrypoint from '#compiler/scripts/fe-entrypoint.sh';
 import { backends, ContainerRoot, frontends } from './container.ts';
@@ -10,8 +10,8 @@ const [SELF, MASTER] = ['db-2.internal', 'db-1.internal'];
 let c: ContainerRoot;
 beforeEach(() => {
   c = new ContainerRoot();
-  c.program('run/bin/fe-entrypoint.sh', adaptToHostNameOrIpv6(SELF, feEntrypoint));
-  c.program('run/bin/be-entrypoint.sh', adaptToHostNameOrIpv6(SELF, beEntrypoint));
+  c.program('run/bin/fe-entrypoint.sh', rewriteIpv4TemplateForAddress(SELF, feEntrypoint));
+  c.program('run/bin/be-entrypoint.sh', rewriteIpv4TemplateForAddress(SELF, beEntrypoint));
   c.feEnv({ HOST_IP: SELF, MASTER_FE_HOST: MASTER });
   c.beEnv({ HOST_IP: SELF, FE_HOST: MASTER });
   c.write('etc/hosts', '');
@@ -91,6 +91,7 @@ describe('a node of a cluster that StarRocks calls by names', () => {
 });
 
 it('the files of a machine with an address are as they were', () => {
-  expect(adaptToHostNameOrIpv6('10.0.0.2', feEntrypoint)).toBe(feEntrypoint);
-  for (const text of [feEntrypoint, beEntrypoint]) expect(adaptToHostNameOrIpv6(SELF, text)).toContain('HOST_ADDRESS');
+  expect(rewriteIpv4TemplateForAddress('10.0.0.2', feEntrypoint)).toBe(feEntrypoint);
+  for (const text of [feEntrypoint, beEntrypoint])
+    expect(rewriteIpv4TemplateForAddress(SELF, text)).toContain('HOST_ADDRESS');
 });

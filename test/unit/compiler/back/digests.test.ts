@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
+import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { CONF_LINES_ADDED_AFTER_V020 } from '#compiler/emit/digests-of-0.2.0.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
-import { clusterJoinEnvKeys } from '#compiler/emit/env-files.ts';
+import { envKeysForJoiningCluster } from '#compiler/emit/env-files.ts';
 import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
@@ -142,7 +142,7 @@ const digestWith = (path: string, text: string): string =>
   });
 
 describe('the digest of a service, for each file that its container reads', () => {
-  const isComment = (line: string) => /^\s*#/.test(line) && line !== USER_LINES_HEADING;
+  const isComment = (line: string) => /^\s*#/.test(line) && line !== USER_CONF_SECTION_HEADING;
   const texts = [...mountedTexts()].filter(([path]) => !/^(\.env|app\.env|docker-compose\.yml)$|\.json$/.test(path));
   const settings = texts.filter(([path]) => /\.(conf|env)$/.test(path));
   // Prometheus reads its files again whenever they change.
@@ -158,8 +158,10 @@ describe('the digest of a service, for each file that its container reads', () =
   });
 
   it.each(settings)('does not change with the order of settings: %s', (path, text) => {
-    const parts = text.split(`\n${USER_LINES_HEADING}\n`).map(part => part.trim().split('\n').reverse().join('\n'));
-    expect(digestWith(path, `${parts.join(`\n${USER_LINES_HEADING}\n`)}\n`)).toBe(digestWith(path, text));
+    const parts = text
+      .split(`\n${USER_CONF_SECTION_HEADING}\n`)
+      .map(part => part.trim().split('\n').reverse().join('\n'));
+    expect(digestWith(path, `${parts.join(`\n${USER_CONF_SECTION_HEADING}\n`)}\n`)).toBe(digestWith(path, text));
   });
 
   it.each(settings)('changes with each setting: %s', (path, text) => {
@@ -167,8 +169,8 @@ describe('the digest of a service, for each file that its container reads', () =
     const changes = lines.flatMap((line, at) =>
       line === '' ||
       isComment(line) ||
-      line === USER_LINES_HEADING ||
-      clusterJoinEnvKeys(path).has(line.split('=')[0] ?? '')
+      line === USER_CONF_SECTION_HEADING ||
+      envKeysForJoiningCluster(path).has(line.split('=')[0] ?? '')
         ? []
         : [lines.with(at, `${line}1`), ...(CONF_LINES_ADDED_AFTER_V020.has(line) ? [] : [lines.toSpliced(at, 1)])],
     );

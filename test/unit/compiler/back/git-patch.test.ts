@@ -5,7 +5,7 @@ import { dirname, join, relative } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import type { EmittedFile } from '#compiler/emit/host-folder.ts';
-import { compareWithCompiled, type FoundFile, filesOfLastCompile } from '#compiler/stale/difference.ts';
+import { compareWithCompiled, filesOfLastCompile, type GeneratedFileOnDisk } from '#compiler/stale/difference.ts';
 import { gitPatch } from '#compiler/stale/render.ts';
 import { be, cluster, host } from './sample.ts';
 
@@ -15,7 +15,7 @@ afterEach(() => {
 });
 
 /** A repository whose generated/ holds `found`, after `git apply` of the patch. */
-function applied(found: ReadonlyMap<string, FoundFile>, patch: string): Map<string, EmittedFile> {
+function applied(found: ReadonlyMap<string, GeneratedFileOnDisk>, patch: string): Map<string, EmittedFile> {
   const root = mkdtempSync(join(tmpdir(), 'starrocks-ha-patch-'));
   folders.push(root);
   execFileSync('git', ['init', '-q', root]);
@@ -45,7 +45,7 @@ const grown = emitCluster(
 
 describe('the patch that makes generated/ fresh', () => {
   it('turns the old tree into the new one: changed, new and dropped files, and their run bits', () => {
-    const found = new Map<string, FoundFile>(before);
+    const found = new Map<string, GeneratedFileOnDisk>(before);
     found.set('hosts/192.168.1.10/run/bin/fe-entrypoint.sh', {
       text: before.get('hosts/192.168.1.10/run/bin/fe-entrypoint.sh')?.text ?? '',
       mode: '0644',
@@ -56,7 +56,7 @@ describe('the patch that makes generated/ fresh', () => {
   });
 
   it('is empty when nothing differs, and leaves alone what the compiler did not write', () => {
-    const found = new Map<string, FoundFile>(before);
+    const found = new Map<string, GeneratedFileOnDisk>(before);
     found.set('notes.txt', { text: 'mine\n', mode: '0644' });
     expect(gitPatch('generated', compareWithCompiled(before, found, filesOfLastCompile(previous)), before, found)).toBe(
       '',

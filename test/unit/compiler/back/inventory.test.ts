@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { readTopology } from '#compiler/import/import-topology.ts';
+import { parseInventoryOrTopology } from '#compiler/import/import-topology.ts';
 import { AnsibleInventory } from '#compiler/import/inventory.ts';
 import { ImportedKeyTracker } from '#compiler/import/ledger.ts';
 import { ImportError } from '#compiler/import/server.ts';
@@ -40,7 +40,7 @@ function ofAnsible(groups: Listed, hostvars: Readonly<Record<string, object>>) {
 }
 
 function ofImport(name: string) {
-  const inventory = readTopology(textOf(name), new ImportedKeyTracker(), 'cluster.yaml');
+  const inventory = parseInventoryOrTopology(textOf(name), new ImportedKeyTracker(), 'cluster.yaml');
   if (!(inventory instanceof AnsibleInventory)) throw new Error(`${name} was taken for a topology of StarGo.`);
   return Object.fromEntries(
     [...inventory.machines].map(([address, machine]) => {

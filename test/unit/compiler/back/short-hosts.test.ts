@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { withoutEmptyValues } from '#compiler/import/mapping.ts';
-import { factorOutDefaults } from '#compiler/import/write.ts';
+import { moveSharedSettingsToDefaults } from '#compiler/import/write.ts';
 
 /** Mostly the first value, so that machines often share it. */
 const mostly = (usual: unknown, other: unknown) => fc.constantFrom(usual, usual, usual, usual, other, undefined);
@@ -44,7 +44,7 @@ it('short entries with defaults describe the same machines as whole ones', () =>
       const hosts = [founder, ...others].map((keys, at) =>
         withoutEmptyValues({ address: `10.0.0.${at + 1}`, ...keys }),
       );
-      expect(hostsOf(factorOutDefaults(hosts))).toEqual(hostsOf({ hosts }));
+      expect(hostsOf(moveSharedSettingsToDefaults(hosts))).toEqual(hostsOf({ hosts }));
     }),
     { numRuns: 50 },
   );

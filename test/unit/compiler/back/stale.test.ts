@@ -3,8 +3,8 @@ import { emitCluster } from '#compiler/emit/emit.ts';
 import {
   compareWithCompiled,
   type FileDifference,
-  type FoundFile,
   filesOfLastCompile,
+  type GeneratedFileOnDisk,
 } from '#compiler/stale/difference.ts';
 import { renderStaleFiles, renderWrittenFiles } from '#compiler/stale/render.ts';
 import { be, cluster, withHost } from './sample.ts';
@@ -15,16 +15,16 @@ const appEnv = 'hosts/192.168.1.10/app.env';
 
 /** Differences after a hand has changed the folder that `before` was written to. */
 function touched(
-  change: (found: Map<string, FoundFile>) => void,
+  change: (found: Map<string, GeneratedFileOnDisk>) => void,
   compiled = before,
   json: string | null = previous,
 ): FileDifference[] {
-  const found = new Map<string, FoundFile>(before);
+  const found = new Map<string, GeneratedFileOnDisk>(before);
   change(found);
   return compareWithCompiled(compiled, found, filesOfLastCompile(json));
 }
 
-const file = (text: string | null): FoundFile => ({ text, mode: '0644' });
+const file = (text: string | null): GeneratedFileOnDisk => ({ text, mode: '0644' });
 
 describe('generated/ beside what it should be', () => {
   it('does not differ when nobody touched it', () => {
@@ -92,13 +92,13 @@ describe('what --check says', () => {
 
   it('shows a unified diff from what is there to what is compiled, and the way back', () => {
     const text = before.get(appEnv)?.text ?? '';
-    const found = new Map<string, FoundFile>(before).set(appEnv, file(text.replace('127.0.0.1', '10.0.0.9')));
+    const found = new Map<string, GeneratedFileOnDisk>(before).set(appEnv, file(text.replace('127.0.0.1', '10.0.0.9')));
     const stale = compareWithCompiled(before, found, filesOfLastCompile(previous));
     expect(renderStaleFiles(stale, before, found, names)).toMatchSnapshot();
   });
 
   it('shows what an edited file holds without letting it move the cursor', () => {
-    const found = new Map<string, FoundFile>(before).set(appEnv, file('\u001b[2JX=1\n'));
+    const found = new Map<string, GeneratedFileOnDisk>(before).set(appEnv, file('\u001b[2JX=1\n'));
     const text = renderStaleFiles(
       compareWithCompiled(before, found, filesOfLastCompile(previous)),
       before,
@@ -110,7 +110,7 @@ describe('what --check says', () => {
   });
 
   it('names a file that nobody compiled without showing it', () => {
-    const found = new Map<string, FoundFile>(before).set('notes.txt', file(null));
+    const found = new Map<string, GeneratedFileOnDisk>(before).set('notes.txt', file(null));
     const text = renderStaleFiles(
       compareWithCompiled(before, found, filesOfLastCompile(previous)),
       before,

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { summarizeNormalized } from '#compiler/forms/describe-changes.ts';
-import { formatUnchecked } from '#compiler/forms/format.ts';
+import { summarizeSpellingFixes } from '#compiler/forms/describe-changes.ts';
+import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
 import { describeCharacter } from '#compiler/source/character-name.ts';
 import { diagnose, three, withLine } from './diagnose.ts';
 import { read } from './reading.ts';
@@ -143,7 +143,7 @@ describe('a character between the tokens that only looks right', () => {
         }
         const text = letters.join('').replaceAll(/^[^\S\n]+/gm, asWide);
         expect(read(text).cluster).toEqual(cluster);
-        const written = formatUnchecked(text);
+        const written = formatClusterYamlWithoutVerifying(text);
         expect(read(written)).toMatchObject({ cluster, taken: [] });
         expect(written.slice(written.indexOf('a.txt'))).toBe(clean.slice(until));
       }),
@@ -164,11 +164,11 @@ describe('a character between the tokens that only looks right', () => {
 
   it('is told by its name, at its place', () => {
     const text = three.replace('- 192.168.1.10', '–\u00a0192.168.1.10');
-    expect(summarizeNormalized(read(text).taken, text)).toBe(
+    expect(summarizeSpellingFixes(read(text).taken, text)).toBe(
       'line 5: read U+2013 as -, and 1 more; see `npm run format`',
     );
     const alone = three.replace('- 192.168.1.10', '– 192.168.1.10');
-    expect(summarizeNormalized(read(alone).taken, alone)).toBe(
+    expect(summarizeSpellingFixes(read(alone).taken, alone)).toBe(
       'line 5: read a dash that looks like `-` (U+2013) as -; see `npm run format`',
     );
     const wrong = three.replace('cluster: a', 'cluster：a').replace('- 192.168.1.11', '“x” - 192.168.1.11');

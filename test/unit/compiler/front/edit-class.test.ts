@@ -10,18 +10,18 @@ import {
   schemaKeys,
 } from '#compiler/schema/keys.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
-import { simulateDeployedBase } from '#deploy/planner/review/assumed-world.ts';
+import { simulateClusterAtBaseCommit } from '#deploy/planner/review/assumed-world.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { changeOf, type Edited, edit, editsOf, holdsOnly, named, PLAIN, TRIED } from './edits.ts';
 
 /** What the review of a pull request takes for the world that a deploy meets, once that has staged its files. */
 function worldOf({ before, after }: Edited): World {
-  const world = simulateDeployedBase(before, after);
+  const world = simulateClusterAtBaseCommit(before, after);
   const staged = new Map(after.hosts.map(({ address, digest }) => [address, [digest]]));
   const hosts = Object.entries(world.hosts).map(([address, answer]) => [
     address,
-    answer.known ? known({ ...answer.value, staged: staged.get(address) ?? [] }) : answer,
+    answer.known ? knownValue({ ...answer.value, staged: staged.get(address) ?? [] }) : answer,
   ]);
   return { ...world, hosts: Object.fromEntries(hosts) };
 }

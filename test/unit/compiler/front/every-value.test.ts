@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { isMap, isScalar, isSeq, parseDocument } from 'yaml';
-import { formatUnchecked } from '#compiler/forms/format.ts';
+import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import { resolveSchemaRef, type SchemaNode, schemaTypes } from '#compiler/schema/keys.ts';
 import { everyKey, shared } from './every-key.ts';
@@ -106,7 +106,7 @@ describe.each([
     const { cluster, errors } = meaningOf(written);
     expect(errors.map(({ line, message }) => `${line}: ${message}`)).toEqual([]);
     expect(cluster).toEqual(meaningOf(clean).cluster);
-    expect(meaningOf(formatUnchecked(written))).toEqual({ cluster, taken: [], errors: [] });
+    expect(meaningOf(formatClusterYamlWithoutVerifying(written))).toEqual({ cluster, taken: [], errors: [] });
     // An editor reads YAML, and no quotes of a word processor.
     expect(underlined(written.replaceAll(/[“”]/g, '"'))).toEqual([]);
   });

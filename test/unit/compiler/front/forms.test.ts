@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { summarizeNormalized } from '#compiler/forms/describe-changes.ts';
-import { formatUnchecked } from '#compiler/forms/format.ts';
+import { summarizeSpellingFixes } from '#compiler/forms/describe-changes.ts';
+import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
 import { withLine } from './diagnose.ts';
 import { meanings, places } from './meanings.ts';
 import { meaningOf } from './reading.ts';
@@ -15,10 +15,12 @@ describe.each(meanings)('%s: %s', (place, clean, forms) => {
     expect(errors).toEqual([]);
     expect(cluster).toEqual(meaningOf(file(clean)).cluster);
     expect(cluster).not.toBeNull();
-    const written = formatUnchecked(text);
+    const written = formatClusterYamlWithoutVerifying(text);
     expect(meaningOf(written)).toEqual({ cluster, errors: [], taken: [] });
     if (taken.length > 0)
-      expect(summarizeNormalized(taken, text)).toMatch(/^(?=.{1,80}$)line \d+: read .+ as .+; see `npm run format`$/);
+      expect(summarizeSpellingFixes(taken, text)).toMatch(
+        /^(?=.{1,80}$)line \d+: read .+ as .+; see `npm run format`$/,
+      );
   });
 });
 
@@ -37,7 +39,7 @@ it.each([
   ],
   ['allow_outage: "true"', 'line 8: read "true" as true; see `npm run format`'],
 ])('the line about what was read shows the difference: %s', (line, told) => {
-  expect(summarizeNormalized(meaningOf(withLine(line)).taken, withLine(line))).toBe(told);
+  expect(summarizeSpellingFixes(meaningOf(withLine(line)).taken, withLine(line))).toBe(told);
 });
 
 it.each([
@@ -50,7 +52,7 @@ it.each([
   const { cluster } = meaningOf(quoted);
   expect(cluster).not.toBeNull();
   expect(meaningOf(bare).cluster).toEqual(cluster);
-  expect(meaningOf(formatUnchecked(bare))).toEqual({ cluster, errors: [], taken: [] });
+  expect(meaningOf(formatClusterYamlWithoutVerifying(bare))).toEqual({ cluster, errors: [], taken: [] });
 });
 
 it('a variable of a container is what the file says', () => {
@@ -104,7 +106,7 @@ defaults:
             64 GiB
     fe_conf: { qe_max_connection: 4_096 }
 `;
-    expect(formatUnchecked(before)).toBe(`# größe
+    expect(formatClusterYamlWithoutVerifying(before)).toBe(`# größe
 cluster:   analytics   # the name
 starrocks: { version: 4.1.8 , password: true }
 master_host: 192.168.1.10
@@ -122,14 +124,14 @@ defaults:
   });
 
   it('writes the machines of a range in brackets too', () => {
-    expect(formatUnchecked('hosts: [192.168.1.1, "192.168.1.[10:12]"]\n')).toBe(
+    expect(formatClusterYamlWithoutVerifying('hosts: [192.168.1.1, "192.168.1.[10:12]"]\n')).toBe(
       'hosts: [192.168.1.1, 192.168.1.10, 192.168.1.11, 192.168.1.12]\n',
     );
   });
 
   it('changes nothing in a clean file', () => {
     for (const [place, clean] of meanings)
-      expect(formatUnchecked(places[place]?.(clean) ?? '')).toBe(places[place]?.(clean));
+      expect(formatClusterYamlWithoutVerifying(places[place]?.(clean) ?? '')).toBe(places[place]?.(clean));
   });
 
   it('gives a file with nothing left to write, whatever stands in it', () => {
@@ -141,7 +143,7 @@ defaults:
       fc.property(fc.constantFrom(...Object.values(places)), value, (place, form) => {
         const text = place(form);
         const before = meaningOf(text);
-        const after = meaningOf(formatUnchecked(text));
+        const after = meaningOf(formatClusterYamlWithoutVerifying(text));
         expect(after.taken).toEqual([]);
         if (before.cluster !== null) expect(after.cluster).toEqual(before.cluster);
       }),

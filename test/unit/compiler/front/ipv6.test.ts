@@ -1,7 +1,7 @@
 import { SocketAddress } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { hostFolder, splitHostFilePath } from '#compiler/contract/address.ts';
+import { generatedHostFolderPath, splitHostFilePath } from '#compiler/contract/address.ts';
 import { parseIpAddress } from '#compiler/forms/address.ts';
 import { diagnose } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
@@ -22,7 +22,10 @@ describe('machines with IPv6 addresses', () => {
       expect(files[`hosts/fd00++b/${conf}`]).toContain('\npriority_networks = ${HOST_IP}/128\n');
     expect(Object.keys(files).filter(path => path.includes(':'))).toEqual([]);
     for (const address of ['fd00::a', 'db--1', '10.0.0.1'])
-      expect(splitHostFilePath(`${hostFolder(address)}/conf/a.conf`)).toEqual({ address, path: 'conf/a.conf' });
+      expect(splitHostFilePath(`${generatedHostFolderPath(address)}/conf/a.conf`)).toEqual({
+        address,
+        path: 'conf/a.conf',
+      });
   });
 
   it('stand in brackets in front of every port, in every file', () => {

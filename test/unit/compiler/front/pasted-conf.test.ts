@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
-import { formatUnchecked } from '#compiler/forms/format.ts';
+import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
 import { diagnose, withLine } from './diagnose.ts';
 import { read } from './reading.ts';
 import { underlined } from './underlined.ts';
@@ -23,7 +23,7 @@ describe.each(['fe_conf:', 'fe_conf: |', 'fe_conf: >-   # from db-1'])('a conf f
     for (const text of [below(head, ...lines), below(head, ...lines).replaceAll('\n', '\r\n')]) {
       const { cluster, diagnostics } = read(text);
       expect([cluster?.hosts[0]?.fe?.conf, diagnostics]).toEqual([conf, []]);
-      expect(read(formatUnchecked(text))).toMatchObject({ cluster, taken: [] });
+      expect(read(formatClusterYamlWithoutVerifying(text))).toMatchObject({ cluster, taken: [] });
     }
   });
 
@@ -40,7 +40,7 @@ describe.each(['fe_conf:', 'fe_conf: |', 'fe_conf: >-   # from db-1'])('a conf f
 });
 
 it('format keeps the comments of a pasted file', () => {
-  expect(formatUnchecked(below('be_conf: |  # db-1', '# why', 'a = *  # all'))).toBe(
+  expect(formatClusterYamlWithoutVerifying(below('be_conf: |  # db-1', '# why', 'a = *  # all'))).toBe(
     below('be_conf:  # db-1', '# why', "a: '*'  # all"),
   );
 });

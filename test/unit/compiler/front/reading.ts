@@ -3,9 +3,9 @@ import { expect } from 'vitest';
 import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
-import { type ClusterReading, readCluster } from '#compiler/read.ts';
+import { type ClusterYamlReadResult, readCluster } from '#compiler/read.ts';
 
-export const read = (text: string | Uint8Array, previous?: unknown): ClusterReading =>
+export const read = (text: string | Uint8Array, previous?: unknown): ClusterYamlReadResult =>
   readCluster({ file: 'cluster.yaml', text, previous });
 
 /** @throws if the file has an error */

@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { rewritePorts, type WantedPorts } from '#compiler/ports/rewrite.ts';
+import { type PortsToWrite, rewritePorts } from '#compiler/ports/rewrite.ts';
 import { three, withHosts } from './diagnose.ts';
 import { read } from './reading.ts';
 
-const rewritten = (text: string, wanted: Partial<WantedPorts>): string => {
+const rewritten = (text: string, wanted: Partial<PortsToWrite>): string => {
   const result = rewritePorts(text, { fe: {}, be: [], ...wanted });
   expect(result.unplaced).toEqual([]);
   return result.text;
 };
 
-const be = (address: string, ports: WantedPorts['be'][number]['ports'], index = 0) => ({ address, index, ports });
+const be = (address: string, ports: PortsToWrite['be'][number]['ports'], index = 0) => ({ address, index, ports });
 
 describe('ports written into cluster.yaml', () => {
   it('make a plain address the long form, with its comment kept', () => {
@@ -134,7 +134,7 @@ describe('ports written into cluster.yaml', () => {
         const addresses = kinds.map((_kind, host) => `192.168.1.1${host}`);
         const plain = withHosts(...kinds.map((kind, host) => entry(kind, addresses[host] ?? '')));
         const text = `${crlf ? plain.replaceAll('\n', '\r\n') : plain}default_replication_num: 1 # last\n`;
-        const wanted: WantedPorts = {
+        const wanted: PortsToWrite = {
           fe: { http_port: 30001, edit_log_port: 30002 },
           be: kinds.flatMap((kind, host) =>
             [0, ...(kind === 'two' ? [1] : [])].map(index =>

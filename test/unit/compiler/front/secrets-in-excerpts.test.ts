@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
-import { summarizeNormalized } from '#compiler/forms/describe-changes.ts';
+import { summarizeSpellingFixes } from '#compiler/forms/describe-changes.ts';
 import { three } from './diagnose.ts';
 import { read } from './reading.ts';
 
@@ -76,5 +76,5 @@ it.each([
   ['fe_secrets: { ssl_keystore_password: $KEY_STORE }', 'read $KEY_STORE as KEY_STORE'],
 ])('the line about the clean form of `%s` says: %s', (keys, said) => {
   const text = `${three}defaults: { ${keys} }\n`;
-  expect(summarizeNormalized(read(text).taken, text)).toContain(said);
+  expect(summarizeSpellingFixes(read(text).taken, text)).toContain(said);
 });

@@ -1,6 +1,6 @@
 import { parseDocument, visit } from 'yaml';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
-import { formatUnchecked } from '#compiler/forms/format.ts';
+import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
 import { importTopology } from '#compiler/import/import-topology.ts';
 import { followHint } from './follow-hint.ts';
 import { meaningOf, read } from './reading.ts';
@@ -36,7 +36,7 @@ const errorsIn = (text: string): number => meaningOf(text).errors.length;
 
 /** Follows the hints about lines and entries; `followHint` knows those about keys. */
 function inLines(text: string, { code, line, column, hint }: Diagnostic): string[] {
-  if (hint.includes('`npm run format` does it')) return [formatUnchecked(text)];
+  if (hint.includes('`npm run format` does it')) return [formatClusterYamlWithoutVerifying(text)];
   if (hint.includes('`npm run import -- ')) return [importTopology(text, null).text ?? text];
   const lines = text.split('\n');
   const [, numbers] = /^Delete it \(lines? ([\d, ]+)\)/.exec(hint) ?? [];

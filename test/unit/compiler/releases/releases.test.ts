@@ -7,14 +7,18 @@ import {
   seriesOf,
 } from '#compiler/releases/compare.ts';
 import {
-  DOWNGRADE_FLOORS,
+  DOWNGRADE_LIMITS,
   OLDEST_TESTED_SERIES,
   RECOMMENDED_RELEASE,
   RELEASE_SERIES,
   UNUSABLE_RELEASES,
   UPGRADE_PREREQUISITES,
 } from '#compiler/releases/release-table.ts';
-import { directVersionChangeObstacle, downgradeWarning, patchAdvice } from '#compiler/releases/upgrade-path.ts';
+import {
+  directVersionChangeObstacle,
+  downgradeWarning,
+  newerPatchOrEndOfLifeNotice,
+} from '#compiler/releases/upgrade-path.ts';
 
 describe('the table of releases', () => {
   const names = RELEASE_SERIES.map(series => series.name);
@@ -39,7 +43,7 @@ describe('the table of releases', () => {
   });
 
   it('names floors and starts in the series that they are about', () => {
-    for (const { since, into, lowest } of DOWNGRADE_FLOORS) {
+    for (const { since, into, lowest } of DOWNGRADE_LIMITS) {
       expect(seriesOf(lowest)).toBe(into);
       expect(names.indexOf(seriesOf(since)) - names.indexOf(into)).toBeOneOf([0, 1]);
     }
@@ -109,19 +113,19 @@ describe('a way between two releases', () => {
 
 describe('advice', () => {
   it('names a newer patch of the series once, and nothing where there is none', () => {
-    expect(patchAdvice('4.1.3')).toEqual([
+    expect(newerPatchOrEndOfLifeNotice('4.1.3')).toEqual([
       'StarRocks 4.1.8 (2026-11-18) is the newest patch of 4.1; cluster.yaml says 4.1.3.',
     ]);
-    expect(patchAdvice('4.1.8')).toEqual([]);
-    expect(patchAdvice('4.1.9')).toEqual([]);
-    expect(patchAdvice('9.9.9')).toEqual([]);
+    expect(newerPatchOrEndOfLifeNotice('4.1.8')).toEqual([]);
+    expect(newerPatchOrEndOfLifeNotice('4.1.9')).toEqual([]);
+    expect(newerPatchOrEndOfLifeNotice('9.9.9')).toEqual([]);
   });
 
   it('says when a series gets no more fixes', () => {
-    expect(patchAdvice('3.3.18')).toEqual([
+    expect(newerPatchOrEndOfLifeNotice('3.3.18')).toEqual([
       'StarRocks 3.3 gets no more fixes (its last patch is 3.3.22, of 2026-01-27); the next series is 3.4.',
     ]);
-    expect(patchAdvice('3.4.10')).toEqual([
+    expect(newerPatchOrEndOfLifeNotice('3.4.10')).toEqual([
       'StarRocks 3.4 gets no more fixes (this is its last patch, of 2026-01-12); the next series is 3.5.',
     ]);
   });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { withConfDifferences } from '#deploy/diagnose/hand-made/conf-differences.ts';
-import { containerDifferences, spillFolderDifference } from '#deploy/diagnose/hand-made/container-differences.ts';
-import { freshMachine } from '#deploy/planner/world/build-world.ts';
+import { compareUnmanagedContainersWithConfig } from '#deploy/diagnose/hand-made/conf-differences.ts';
+import { containerDifferences, describeSpillFolderMismatch } from '#deploy/diagnose/hand-made/container-differences.ts';
+import { emptyObservedMachine } from '#deploy/planner/world/build-world.ts';
 import { parseCompiledConf } from '#deploy/planner/world/conf-values.ts';
-import { known, unknown } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
 import { Compiled } from '../../planner/world/compiled.ts';
 
 const HOST = '10.0.0.1';
@@ -36,9 +36,15 @@ function differences(
   mounts = {},
 ): readonly string[] {
   const hand = { ...handMade, service, env: given, conf, mounts };
-  const machine = { ...freshMachine(1), by_hand: [hand] };
-  const world = { hosts: { '10.0.0.1': known(machine) }, cluster: unknown(''), leaving: [], answers: {}, switches: {} };
-  const answer = withConfDifferences(desired, world).hosts['10.0.0.1'];
+  const machine = { ...emptyObservedMachine(1), by_hand: [hand] };
+  const world = {
+    hosts: { '10.0.0.1': knownValue(machine) },
+    cluster: unknownWithReason(''),
+    leaving: [],
+    answers: {},
+    switches: {},
+  };
+  const answer = compareUnmanagedContainersWithConfig(desired, world).hosts['10.0.0.1'];
   return answer?.known === true ? (answer.value.by_hand[0]?.conf_differs ?? []) : [];
 }
 
@@ -238,6 +244,6 @@ describe('the conf of a hand-made BE', () => {
     ]);
     const hand = { ...handMade, service: 'starrocks-be', mounts };
     const compose = 'services: { starrocks-be: { volumes: ["/disk3/spill:/opt/starrocks/be/spill"] } }';
-    expect(spillFolderDifference(hand, compose, '/nvme/spill')).toEqual([]);
+    expect(describeSpillFolderMismatch(hand, compose, '/nvme/spill')).toEqual([]);
   });
 });

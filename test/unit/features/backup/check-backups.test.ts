@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
-import { backupMetricRules } from '#deploy/features/backup/backup-metrics.ts';
+import { renderBackupPrometheusRules } from '#deploy/features/backup/backup-metrics.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import { backupListText } from '#deploy/features/backup/list-backups.ts';
 import { runTestRestore } from '#deploy/features/backup/prove-backup.ts';
@@ -196,7 +196,7 @@ describe('a backup that does not count', () => {
       { found: `that the newest, ${backup.name}, is damaged: in sales, __meta is missing` },
       { kind: 'no-new-backup', found: 'none' },
     ]);
-    expect(backupMetricRules(options().desired.cluster, await manifests()).match(/starrocks_\w+/g)).toEqual([
+    expect(renderBackupPrometheusRules(options().desired.cluster, await manifests()).match(/starrocks_\w+/g)).toEqual([
       'starrocks_incomplete_backup_timestamp_seconds',
     ]);
   });

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import {
-  accountChanges,
-  grantChanges,
   loginSettingChanges,
+  missingGrantChanges,
+  missingUserAndRoleChanges,
   NO_ACCOUNTS,
   readAccounts,
   readLoginSettings,
@@ -11,11 +11,14 @@ import {
 import { UNRESTORABLE_OBJECT_READERS } from '#deploy/features/backup/definitions/definitions.ts';
 import { grantStatement, parseGrantRows } from '#deploy/features/backup/definitions/grants.ts';
 import { readResourceGroups, resourceGroupChanges } from '#deploy/features/backup/definitions/resource-groups.ts';
-import { readRoutineLoads, routineLoadNote } from '#deploy/features/backup/definitions/routine-loads.ts';
-import { type DefinitionChange, sendChangesWithRetry } from '#deploy/features/backup/definitions/send-changes.ts';
+import {
+  readRoutineLoads,
+  recreateRoutineLoadInstructions,
+} from '#deploy/features/backup/definitions/routine-loads.ts';
+import { executeSqlChangesWithRetry, type SqlChange } from '#deploy/features/backup/definitions/send-changes.ts';
 import { readPartitionExpiry, showCreateTable } from '#deploy/features/backup/definitions/table-settings.ts';
-import { changedVariables, readVariables } from '#deploy/features/backup/definitions/variables.ts';
-import { createViewChange, hasHiddenPassword } from '#deploy/features/backup/definitions/views.ts';
+import { readGlobalVariableValues, readNonDefaultVariables } from '#deploy/features/backup/definitions/variables.ts';
+import { createViewSqlChange, hasHiddenPassword } from '#deploy/features/backup/definitions/views.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
 
@@ -39,8 +42,7 @@ function real() {
   return { query, close: () => undefined };
 }
 
-const statementsOf = (changes: readonly DefinitionChange[]): string[] =>
-  changes.flatMap(({ statements }) => statements);
+const statementsOf = (changes: readonly SqlChange[]): string[] => changes.flatMap(({ statements }) => statements);
 
 /** Returns those that the real StarRocks has not taken. */
 const untried = (statements: readonly string[]): string[] =>
@@ -58,7 +60,7 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
       roles: all.roles.filter(({ name }) => own(name)),
       grants: all.grants.filter(({ to }) => own('role' in to ? to.role : to.user.name)),
     };
-    const statements = statementsOf([...accountChanges(all, present), ...grantChanges(all, present)]);
+    const statements = statementsOf([...missingUserAndRoleChanges(all, present), ...missingGrantChanges(all, present)]);
     expect([untried(statements), all.otherRights]).toEqual([[], []]);
     expect(statements).toEqual(
       expect.arrayContaining([
@@ -68,7 +70,7 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
         "CREATE USER IF NOT EXISTS 'ldap'@'%' IDENTIFIED WITH `authentication_ldap_simple` AS 'uid=l,dc=x'",
       ]),
     );
-    expect(grantChanges(all, NO_ACCOUNTS).length).toBe(all.grants.length + 10);
+    expect(missingGrantChanges(all, NO_ACCOUNTS).length).toBe(all.grants.length + 10);
   });
 
   it('default roles, and no others', async () => {
@@ -92,7 +94,7 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
 
   it('routine loads, without the digit 0 as their escape character', async () => {
     const statements = (await readRoutineLoads(real(), 'sales')).map(load =>
-      routineLoadNote(load).replace(/.*?: (?=CREATE)|;$/g, ''),
+      recreateRoutineLoadInstructions(load).replace(/.*?: (?=CREATE)|;$/g, ''),
     );
     expect([statements.length, untried(statements)]).toEqual([2, []]);
     expect(statements.join()).not.toContain('escape');
@@ -101,13 +103,13 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
   it('a materialized view, with no more replicas than there are BEs', async () => {
     const name = { database: 'sales', table: 'mv_cust' };
     const view = { ...name, type: 'MATERIALIZED_VIEW', text: await showCreateTable(real(), name) };
-    expect(untried(createViewChange(view, 3).statements)).toEqual([]);
-    expect(createViewChange(view, 1).statements[1]).toContain('"replication_num" = "1"');
+    expect(untried(createViewSqlChange(view, 3).statements)).toEqual([]);
+    expect(createViewSqlChange(view, 1).statements[1]).toContain('"replication_num" = "1"');
   });
 });
 
 it('keeps the global values of variables that were set, and not those of its own session', async () => {
-  expect(await changedVariables(real(), await readVariables(real()))).toEqual({
+  expect(await readNonDefaultVariables(real(), await readGlobalVariableValues(real()))).toEqual({
     enable_profile: 'true',
     query_timeout: '778',
     time_zone: 'Europe/Berlin',
@@ -136,9 +138,9 @@ it('names the tasks of people, and an external table whose password StarRocks hi
 it('a routine load goes on behind the last offset that it has loaded', () => {
   const job = { clauses: '', properties: {}, kafka: { kafka_offsets: 'OFFSET_BEGINNING' } };
   const progress = { 0: '9007199254740993', 1: 'OFFSET_ZERO' };
-  expect(routineLoadNote({ database: 'a', table: 'b', name: 'c', state: 'RUNNING', progress, job })).toContain(
-    "('kafka_offsets' = '9007199254740994,0', 'kafka_partitions' = '0,1')",
-  );
+  expect(
+    recreateRoutineLoadInstructions({ database: 'a', table: 'b', name: 'c', state: 'RUNNING', progress, job }),
+  ).toContain("('kafka_offsets' = '9007199254740994,0', 'kafka_partitions' = '0,1')");
 });
 
 describe('a right', () => {
@@ -175,7 +177,7 @@ it('a view that reads a later one gets another try', async () => {
     made.push(view);
     return [];
   };
-  const refused = await sendChangesWithRetry(
+  const refused = await executeSqlChangesWithRetry(
     { query },
     ['first', 'second', 'never'].map(what => ({ what, statements: [what] })),
   );

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { surplusBackups } from '#deploy/features/backup/retention.ts';
+import { backupsBeyondRetention } from '#deploy/features/backup/retention.ts';
 import { type Backup, repositoryName } from '#deploy/features/backup/starrocks/manifest.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, own, play, run, starrocks } from './cluster-with-bucket.ts';
 
@@ -17,7 +17,7 @@ const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
 
 describe('backups that nobody needs any more', () => {
   const days = (all: readonly Backup[], keep: number) =>
-    surplusBackups(all, keep).map(({ name }) => Number(name.slice(6, 8)));
+    backupsBeyondRetention(all, keep).map(({ name }) => Number(name.slice(6, 8)));
   const missing = [{ what: 'hr', why: 'no healthy replica' }];
 
   it('are older than those that cluster.yaml keeps', () => {

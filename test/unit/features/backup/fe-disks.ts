@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import type { StreamingConnection } from '#deploy/remote/ssh/connection.ts';
 import { removeFolder } from '../../../remove-folder.ts';
 
@@ -36,8 +36,8 @@ export class FeDisks {
 
   seen(address: string): World['hosts'][string] {
     const machine = this.#hosts[address];
-    if (machine?.known !== true || this.down.has(address)) return unknown('it is down');
-    return known({ ...machine.value, fe: { ...machine.value.fe, image: this.#number } });
+    if (machine?.known !== true || this.down.has(address)) return unknownWithReason('it is down');
+    return knownValue({ ...machine.value, fe: { ...machine.value.fe, image: this.#number } });
   }
 
   hosts = (): World['hosts'] => Object.fromEntries(Object.keys(this.#hosts).map(one => [one, this.seen(one)]));

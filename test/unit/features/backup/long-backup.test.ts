@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import { uploadProgressText } from '#deploy/features/backup/starrocks/copier.ts';
-import { resumableFiles, unfinishedBackups } from '#deploy/features/backup/starrocks/unfinished-backup.ts';
+import { filesOfResumableBackups, unfinishedBackups } from '#deploy/features/backup/starrocks/unfinished-backup.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import {
   bucketFor,
@@ -123,7 +123,7 @@ describe('an interrupted run', () => {
   it('needs its files for four days', async () => {
     await interrupted();
     const needed = async (hours: number) => {
-      const { names, snapshots } = await resumableFiles(
+      const { names, snapshots } = await filesOfResumableBackups(
         bucketFor(desired.cluster),
         new Date(Date.now() + hours * HOUR),
       );

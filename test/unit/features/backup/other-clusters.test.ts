@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import type { Backup } from '#deploy/features/backup/starrocks/manifest.ts';
-import { markForeignBackups } from '#deploy/features/backup/starrocks/own-backups.ts';
-import { parseOtherClusterBackups } from '#deploy/remote/repository/other-backups.ts';
+import { markBackupsOfOtherClusters } from '#deploy/features/backup/starrocks/own-backups.ts';
+import { parseExternalBackupSource } from '#deploy/remote/repository/other-backups.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
 import {
   clusterWithBucket,
@@ -65,8 +65,10 @@ describe('clusters of one name in one folder', () => {
 it('a backup without an id is of the cluster whose FE gave its metadata, and was a member then', () => {
   const backup = { name: '20261224T010000Z', metadata: { host: '10.0.0.1' } } as Backup;
   const isForeign = (host: string, joined: string) =>
-    markForeignBackups([backup], { id: '1', frontends: [{ host, name: `${host}_9010_${Date.parse(joined)}` }] })[0]
-      ?.foreign;
+    markBackupsOfOtherClusters([backup], {
+      id: '1',
+      frontends: [{ host, name: `${host}_9010_${Date.parse(joined)}` }],
+    })[0]?.foreign;
   expect([
     isForeign('10.0.0.1', '2026-12-01'),
     isForeign('10.0.0.1', '2026-12-25'),
@@ -82,7 +84,7 @@ describe('the backups of another cluster', () => {
     const before = own();
     const from = `s3://starrocks/${play.folder}/${desired.cluster}`;
     const staging = { ...desired, cluster: 'staging' };
-    const source = parseOtherClusterBackups(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
+    const source = parseExternalBackupSource(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
     [play.id, starrocks.databases, starrocks.repository, fe.statements.length] = ['2', {}, null, 0];
     const more = { desired: { ...options().desired, cluster: staging }, service_secrets: {} };
     const report = await restored({ what: 'hr', from }, { ...more, ...(source && { source }) });
@@ -97,21 +99,23 @@ describe('the backups of another cluster', () => {
 
   it('are named by their folder, at the service of this cluster', () => {
     const { cluster } = options().desired;
-    expect(parseOtherClusterBackups('20261224T010000Z', cluster, {})).toBeNull();
-    expect(parseOtherClusterBackups('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys())).toMatchObject({
+    expect(parseExternalBackupSource('20261224T010000Z', cluster, {})).toBeNull();
+    expect(parseExternalBackupSource('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys())).toMatchObject({
       location: 's3://backups/a/b',
       cluster: 'shop',
       name: '20261224T010000Z',
       properties: { 'aws.s3.endpoint': s3.endpoint },
     });
-    expect(parseOtherClusterBackups('s3://backups/shop', cluster, keys())).toMatchObject({
+    expect(parseExternalBackupSource('s3://backups/shop', cluster, keys())).toMatchObject({
       location: 's3://backups',
       name: '',
     });
-    expect(() => parseOtherClusterBackups('s3://backups', cluster, keys())).toThrow('is neither the name of a backup');
-    expect(() => parseOtherClusterBackups('s3://backups/shop', cluster, {})).toThrow(
+    expect(() => parseExternalBackupSource('s3://backups', cluster, keys())).toThrow('is neither the name of a backup');
+    expect(() => parseExternalBackupSource('s3://backups/shop', cluster, {})).toThrow(
       'has no keys for the backups of shop',
     );
-    expect(() => parseOtherClusterBackups('s3://backups/shop', desired, keys())).toThrow('does not know which service');
+    expect(() => parseExternalBackupSource('s3://backups/shop', desired, keys())).toThrow(
+      'does not know which service',
+    );
   });
 });

@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { checkKeysStayOutOfLogs, repositoryProperties } from '#deploy/features/backup/starrocks/backup-repository.ts';
+import {
+  refuseIfReleaseLogsBucketKeys,
+  repositoryProperties,
+} from '#deploy/features/backup/starrocks/backup-repository.ts';
 
 const secrets = { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'geheim' };
 const settings = (properties: Readonly<Record<string, string>> = {}) => ({ location: 's3://b/a', properties, secrets });
@@ -7,7 +10,7 @@ const settings = (properties: Readonly<Record<string, string>> = {}) => ({ locat
 describe('the keys of the bucket', () => {
   const accepts = (release: string, properties = {}) => {
     try {
-      checkKeysStayOutOfLogs(release, settings(properties));
+      refuseIfReleaseLogsBucketKeys(release, settings(properties));
       return true;
     } catch {
       return false;

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { BackupManifest } from '#deploy/features/backup/starrocks/manifest.ts';
 import {
+  originalNameOfRestoredCopy,
   parseRestoreScope,
-  planRestore,
-  plansUnderOriginalNames,
-  tableWithRestoredCopy,
+  planRestoreToOriginalNames,
+  resolveRestoreNameConflicts,
 } from '#deploy/features/backup/starrocks/restore-plan.ts';
-import { compareRows } from '#deploy/features/backup/starrocks/row-counts.ts';
+import { compareRowCountsWithBackup } from '#deploy/features/backup/starrocks/row-counts.ts';
 
 const copied = (...tables: readonly string[]) => ({ snapshot: 's', timestamp: 't', as_of: '', tables });
 const manifest: BackupManifest = {
@@ -20,7 +20,11 @@ const manifest: BackupManifest = {
 };
 const planned = (what: string, present: Readonly<Record<string, readonly string[]>>, databases?: readonly string[]) => {
   const part = parseRestoreScope(what, databases);
-  return planRestore(part, plansUnderOriginalNames(part, manifest), new Map(Object.entries(present)));
+  return resolveRestoreNameConflicts(
+    part,
+    planRestoreToOriginalNames(part, manifest),
+    new Map(Object.entries(present)),
+  );
 };
 const plan = (
   what: string,
@@ -79,9 +83,9 @@ it('brings chosen databases back, beside others that have tables', () => {
 
 it('tells which table has a restored one beside it', () => {
   const [one] = planned('sales.orders', { sales: ['orders'] });
-  expect(one && tableWithRestoredCopy(one)).toBe('sales.orders');
+  expect(one && originalNameOfRestoredCopy(one)).toBe('sales.orders');
   const [free] = planned('sales.orders', {});
-  expect(free && tableWithRestoredCopy(free)).toBeNull();
+  expect(free && originalNameOfRestoredCopy(free)).toBeNull();
 });
 
 const partitionsOf = (versions: Readonly<Record<string, number>>) =>
@@ -92,7 +96,7 @@ describe('a restored table', () => {
   const compare = (
     versions: Readonly<Record<string, number>>,
     rows: Readonly<Record<string, readonly [number, number]>>,
-  ) => compareRows({ name: 't', before }, { name: 't', partitions: partitionsOf(versions), rows });
+  ) => compareRowCountsWithBackup({ name: 't', before }, { name: 't', partitions: partitionsOf(versions), rows });
 
   it('is whole if each partition of the same version has as many rows', () => {
     expect(compare({ p1: 5, p2: 2, p3: 9 }, { p1: [5, 100], p2: [2, 7], p3: [9, 1] })).toEqual({
@@ -124,6 +128,8 @@ describe('a restored table', () => {
   it('without partitions is found under its new name', () => {
     const partitions = partitionsOf({ t_restored: 5 });
     const now = { name: 't_restored', partitions, rows: { t_restored: [5, 3] as const } };
-    expect(compareRows({ name: 't', before: { t: [5, 4] } }, now).lost).toEqual(['partition t has 3 of 4 rows']);
+    expect(compareRowCountsWithBackup({ name: 't', before: { t: [5, 4] } }, now).lost).toEqual([
+      'partition t has 3 of 4 rows',
+    ]);
   });
 });

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import type { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
 import type { ClusterSql } from '#deploy/features/backup/starrocks/cluster-sql.ts';
-import { readPartitions, SHADOW_PARTITION } from '#deploy/features/backup/starrocks/partitions.ts';
+import { PLACEHOLDER_PARTITION_NAME, readPartitions } from '#deploy/features/backup/starrocks/partitions.ts';
 import { samplePartitionCandidates } from '#deploy/features/backup/starrocks/proof-sample.ts';
-import { compareRows } from '#deploy/features/backup/starrocks/row-counts.ts';
+import { compareRowCountsWithBackup } from '#deploy/features/backup/starrocks/row-counts.ts';
 import {
   type SnapshotInfo,
   snapshotPartitionVersions,
@@ -40,7 +40,7 @@ const sqlWith = (...rows: readonly (readonly [name: string, id: number, version:
 it('a partition of several parts has one version in the cluster and in a snapshot, and a size in both forms', async () => {
   const info = infoOf({ orders: { p1: { ...part(8, 3), subPartitions: { 10: part(10, 2), 9: part(9, 3) } } } });
   const now = await readPartitions(
-    sqlWith(['p1', 9, 3, '118662'], ['p1', 10, 2, '3KB'], [SHADOW_PARTITION, 11, 1, '0']),
+    sqlWith(['p1', 9, 3, '118662'], ['p1', 10, 2, '3KB'], [PLACEHOLDER_PARTITION_NAME, 11, 1, '0']),
     'sales',
   );
   expect(snapshotPartitionVersions(info).get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10' }]]));
@@ -88,7 +88,12 @@ it('a restored partition that the backup has no count of is unknown, and the one
     ['p1', { version: 2 }],
     ['busy', { version: 9 }],
   ]);
-  const before = { p1: [2, 30], [SHADOW_PARTITION]: [1, 0] } as const;
+  const before = { p1: [2, 30], [PLACEHOLDER_PARTITION_NAME]: [1, 0] } as const;
   const now = { name: 'orders', partitions, rows: { p1: [2, 30], busy: [9, 5] } as const };
-  expect(compareRows({ name: 'orders', before }, now)).toEqual({ equal: 1, rows: 30, unknown: 1, lost: [] });
+  expect(compareRowCountsWithBackup({ name: 'orders', before }, now)).toEqual({
+    equal: 1,
+    rows: 30,
+    unknown: 1,
+    lost: [],
+  });
 });

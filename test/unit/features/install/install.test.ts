@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { VERSION } from '#deploy/base/version.ts';
 import { newClusterYaml, userOwnedStarterFiles } from '#deploy/features/install/owner-files.ts';
-import { bundledRelease } from '#deploy/features/install/program-files.ts';
+import { bundledReleaseFiles } from '#deploy/features/install/program-files.ts';
 import type { ProgramRelease } from '#deploy/features/install/release.ts';
 import {
   changelogSince,
@@ -13,7 +13,7 @@ import {
   planUpdate,
   workflowPatch,
 } from '#deploy/features/install/repository-update.ts';
-import { templateFiles } from '#deploy/features/install/template.ts';
+import { createTemplateFileMatcher } from '#deploy/features/install/template.ts';
 import { headingSlugs } from '../../../check/heading-slugs.ts';
 
 describe('a new repository', () => {
@@ -31,7 +31,7 @@ describe('a new repository', () => {
   });
 
   it('has no link that leads nowhere', () => {
-    const { action, workflows } = bundledRelease('');
+    const { action, workflows } = bundledReleaseFiles('');
     const files = new Map([
       ...userOwnedStarterFiles('analytics'),
       ...Object.entries(action),
@@ -119,6 +119,8 @@ describe('a repository that was made from the template', () => {
     const paths = ['cluster.yaml', 'generated/cluster.json', 'LICENSE', '.gitignore', 'compiler/compile.ts'];
     const unchanged = new Set(paths);
     const copied = { all: unchanged, unchanged, readme: '', manifest: {} };
-    expect(paths.filter(path => templateFiles(copied).isUnchanged(path, ''))).toEqual(['compiler/compile.ts']);
+    expect(paths.filter(path => createTemplateFileMatcher(copied).isUnchanged(path, ''))).toEqual([
+      'compiler/compile.ts',
+    ]);
   });
 });

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { NPM_SCRIPTS, withMissingScripts } from '#deploy/features/install/owner-files.ts';
+import { addMissingNpmScripts, NPM_SCRIPTS } from '#deploy/features/install/owner-files.ts';
 import { planUpdate } from '#deploy/features/install/repository-update.ts';
 
 const release = { version: '1.0.0', changelog: '', action: {}, workflows: {} };
 const { backup, ...earlier } = NPM_SCRIPTS;
 
 const written = (manifest: string | null): string | undefined =>
-  planUpdate(release, withMissingScripts(release, manifest), new Map(), true).write.get('package.json');
+  planUpdate(release, addMissingNpmScripts(release, manifest), new Map(), true).write.get('package.json');
 
 it('an update adds the commands that are missing, and keeps all that the owner wrote', () => {
   const own = { name: 'ours', scripts: { ...earlier, format: 'prettier -w .' }, devDependencies: { prettier: '3' } };
@@ -26,5 +26,5 @@ it.each([
 it('an update never removes package.json', () => {
   const manifest = JSON.stringify({ scripts: earlier });
   const there = new Map([['package.json', manifest]]);
-  expect(planUpdate(withMissingScripts(release, manifest), release, there, true).remove).toEqual([]);
+  expect(planUpdate(addMissingNpmScripts(release, manifest), release, there, true).remove).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
-import { known, unknown } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
 import type { InventoryByAddress, MachineInventory, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, disk, frontend, node } from './seen.ts';
@@ -10,11 +10,13 @@ const machine = (...nodes: RunningNode[]): MachineInventory => ({ facts: {}, nod
 
 /** The same nodes on each machine of the cluster. */
 const everywhere = (seen: ClusterSurvey, ...nodes: RunningNode[]): InventoryByAddress =>
-  Object.fromEntries(seen.backends.map(({ host }) => [host, known(machine(...nodes))]));
+  Object.fromEntries(seen.backends.map(({ host }) => [host, knownValue(machine(...nodes))]));
 
 const inContainers = (seen: ClusterSurvey): ClusterSurvey => ({
   ...seen,
-  disks: Object.fromEntries(seen.backends.map(({ id }) => [id, known([disk({ path: '/opt/starrocks/be/storage' })])])),
+  disks: Object.fromEntries(
+    seen.backends.map(({ id }) => [id, knownValue([disk({ path: '/opt/starrocks/be/storage' })])]),
+  ),
 });
 
 /** Without the comments at the top. */
@@ -25,7 +27,7 @@ const errors = (text: string): string[] =>
     .map(({ message }) => message);
 
 test('three machines with containers are described whole, and the file compiles', () => {
-  const seen = inContainers(cluster(3, { be_settings: known({}) }));
+  const seen = inContainers(cluster(3, { be_settings: knownValue({}) }));
   const settings = {
     qe_max_connection: '4096',
     qe_slow_log_ms: '777',
@@ -34,8 +36,8 @@ test('three machines with containers are described whole, and the file compiles'
   };
   const changed = {
     ...seen,
-    fe_settings: Object.fromEntries(seen.frontends.map(({ host }) => [host, known(settings)])),
-    be_settings: known(
+    fe_settings: Object.fromEntries(seen.frontends.map(({ host }) => [host, knownValue(settings)])),
+    be_settings: knownValue(
       Object.fromEntries(seen.backends.map(({ id }) => [id, { mem_limit: '60%', sys_log_dir: '/x' }])),
     ),
     backends: seen.backends.map((row, at) => ({ ...row, location: `rack:r${at}` })),
@@ -121,7 +123,7 @@ test('ports, an observer, and two BEs on one machine', () => {
         frontend('10.0.0.14', { role: 'OBSERVER' }),
       ],
       backends: [...seen.backends, backend('10.0.0.13', { id: '9', ...ports })],
-      be_settings: known({ 10013: { mem_limit: '35%' }, 9: { mem_limit: '35%' } }),
+      be_settings: knownValue({ 10013: { mem_limit: '35%' }, 9: { mem_limit: '35%' } }),
       fe_settings: {},
     },
     {},
@@ -134,7 +136,7 @@ test('ports, an observer, and two BEs on one machine', () => {
 });
 
 test('what StarRocks does not read is left out, and what all machines have alike is written once', () => {
-  const seen = inContainers(cluster(3, { be_settings: known({}) }));
+  const seen = inContainers(cluster(3, { be_settings: knownValue({}) }));
   const env = { LOCAL_HOST: '10.0.0.11', KAFKA_HOST: '10.0.0.9', TZ: 'UTC' };
   const byHand = (kind: 'fe' | 'be') => {
     const { container: usual } = node(kind);
@@ -172,7 +174,7 @@ test('secrets stay out of git, and what has no key is named', () => {
   const { text, notes } = importRunningCluster(
     {
       ...seen,
-      fe_settings: { '10.0.0.11': known({ ssl_keystore_password: 'hunter2', default_replication_num: '3' }) },
+      fe_settings: { '10.0.0.11': knownValue({ ssl_keystore_password: 'hunter2', default_replication_num: '3' }) },
     },
     everywhere(seen, fe, node('be', { container: container({ image: 'starrocks/be-ubuntu:latest' }) })),
     { user: 'root', port: 22 },
@@ -207,7 +209,7 @@ test('JVM options that the Java of the image does not have are left out and name
 });
 
 test('a BE keeps its CPUs, the memory of its NUMA node and its user', () => {
-  const seen = inContainers(cluster(1, { be_settings: known({ '10011': { mem_limit: '240G' } }) }, 1));
+  const seen = inContainers(cluster(1, { be_settings: knownValue({ '10011': { mem_limit: '240G' } }) }, 1));
   const settings = { user: '998:998', cpuset: '0-71', memory_nodes: '0' };
   const { text } = importRunningCluster(
     seen,
@@ -224,14 +226,14 @@ test('a BE keeps its CPUs, the memory of its NUMA node and its user', () => {
 
 test('a setting that is newer than this program counts as set only where the conf file has it', () => {
   const seen = cluster(3, {}, 1);
-  const settings = { '10.0.0.11': known({ brand_new: '7', enable_http_auth: 'false' }) };
+  const settings = { '10.0.0.11': knownValue({ brand_new: '7', enable_http_auth: 'false' }) };
   const described = (machines: InventoryByAddress) =>
     importRunningCluster({ ...seen, fe_settings: settings }, machines, null);
   expect(described({}).notes).toContain(
     'The FEs may have their own brand_new, enable_http_auth: this program does not know the defaults of 4.1.8.',
   );
   const conf = 'JAVA_OPTS="-Xmx4096m"\nbrand_new = 7\n';
-  const { text } = described({ '10.0.0.11': known(machine(node('fe', { conf }))) });
+  const { text } = described({ '10.0.0.11': knownValue(machine(node('fe', { conf }))) });
   expect(body(text)).toContain('    fe_conf:\n      brand_new: 7\n');
   expect(text).not.toContain('enable_http_auth');
 });
@@ -240,8 +242,8 @@ test('a setting keeps the older name of the conf file; one that is in memory onl
   const seen = cluster(3, {}, 1);
   const running = { tablet_sched_disable_balance: 'true', qe_slow_log_ms: '777' };
   const { text, notes } = importRunningCluster(
-    { ...seen, fe_settings: { '10.0.0.11': known(running) } },
-    { '10.0.0.11': known(machine(node('fe', { conf: 'disable_balance = true\n' }))) },
+    { ...seen, fe_settings: { '10.0.0.11': knownValue(running) } },
+    { '10.0.0.11': knownValue(machine(node('fe', { conf: 'disable_balance = true\n' }))) },
     null,
   );
   expect(body(text)).toContain('    fe_conf:\n      disable_balance: true\n');
@@ -256,8 +258,8 @@ test.each([
     { backends: [backend('be-1.example.com')] },
     /\(be-1\.example\.com\), and the others are not/,
   ],
-  ['object storage and no volume', { backends: [], volume: known(null) }, /no default storage volume/],
-  ['object storage and BEs', { volume: known({ location: 's3://a/b', properties: {} }) }, /and has BEs/],
+  ['object storage and no volume', { backends: [], volume: knownValue(null) }, /no default storage volume/],
+  ['object storage and BEs', { volume: knownValue({ location: 's3://a/b', properties: {} }) }, /and has BEs/],
 ])('a cluster with %s is refused with the reason', (_name, more, message) => {
   expect(() => importRunningCluster(cluster(3, more), {}, null)).toThrow(message);
 });
@@ -266,7 +268,7 @@ test('a cluster on object storage is described with its volume, and its secrets 
   const seen = cluster(3, {
     compute_nodes: ['10.0.0.11', '10.0.0.12'].map(host => ({ ...backend(host), computes: true })),
     backends: [],
-    volume: known({
+    volume: knownValue({
       location: 's3://lake/a',
       properties: {
         'aws.s3.access_key': '******',
@@ -304,11 +306,11 @@ test('machines and FEs that nobody could see are named', () => {
   const { notes } = importRunningCluster(
     {
       ...seen,
-      fe_settings: { ...seen.fe_settings, '10.0.0.13': unknown('closed') },
-      be_settings: unknown('slow'),
+      fe_settings: { ...seen.fe_settings, '10.0.0.13': unknownWithReason('closed') },
+      be_settings: unknownWithReason('slow'),
       backends: seen.backends.map((row, at) => (at === 2 ? { ...row, version: '4.0.16-1234567' } : row)),
     },
-    { ...everywhere(seen, node('fe'), node('be')), '10.0.0.12': unknown('SSH does not answer') },
+    { ...everywhere(seen, node('fe'), node('be')), '10.0.0.12': unknownWithReason('SSH does not answer') },
     { user: 'root', port: 22 },
   );
   expect(notes).toEqual(

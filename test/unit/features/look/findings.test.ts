@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { clusterFindings } from '#deploy/features/look/findings.ts';
-import { known } from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/world.ts';
 import type { ClusterSurvey, StorageDisk } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, disk, frontend } from './seen.ts';
 
@@ -12,9 +12,9 @@ const withDisk = (more: Partial<StorageDisk>, version = '4.1.8-70d1c24'): Cluste
   ...three,
   frontends: three.frontends.map(row => ({ ...row, version })),
   backends: three.backends.map(row => ({ ...row, version })),
-  disks: { ...three.disks, 10012: known([disk(), disk({ path: '/data2', ...more })]) },
+  disks: { ...three.disks, 10012: knownValue([disk(), disk({ path: '/data2', ...more })]) },
 });
-const fe = (settings: Record<string, string>) => known({ qe_max_connection: '4096', ...settings });
+const fe = (settings: Record<string, string>) => knownValue({ qe_max_connection: '4096', ...settings });
 
 test('a healthy cluster has none', () => {
   expect(told(three)).toEqual([]);
@@ -61,7 +61,7 @@ test.each<[string, ClusterSurvey, string[]]>([
     {
       ...three,
       backends: [...three.backends, backend('10.0.0.13', { id: '2', heartbeat_port: 9051 })],
-      be_settings: known({ 2: { mem_limit: '40%', be_port: '9061' } }),
+      be_settings: knownValue({ 2: { mem_limit: '40%', be_port: '9061' } }),
     },
     ['warning be-settings'],
   ],
@@ -70,7 +70,7 @@ test.each<[string, ClusterSurvey, string[]]>([
     {
       ...three,
       backends: [backend('10.0.0.11', { version: '4.0.16-1234567' }), ...three.backends.slice(1)],
-      be_settings: known({ 10011: { mem_limit: '40%' } }),
+      be_settings: knownValue({ 10011: { mem_limit: '40%' } }),
     },
     ['warning mixed-releases'],
   ],

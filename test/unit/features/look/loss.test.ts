@@ -1,25 +1,25 @@
 import { expect, test } from 'vitest';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
-import { type BackendRow, known, unknown } from '#deploy/planner/world/world.ts';
+import { type BackendRow, knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { membersByMachine } from '#deploy/report/cluster-members.ts';
-import { failureEffect } from '#deploy/report/machine-states.ts';
-import type { FailureEffect } from '#deploy/report/machine-table.ts';
+import { impactIfMachineFails } from '#deploy/report/machine-states.ts';
+import type { MachineFailureImpact } from '#deploy/report/machine-table.ts';
 import { backend, cluster, frontend } from './seen.ts';
 
 const losses = (seen: ClusterSurvey): string[] =>
-  membersByMachine(seen).map(machine => worded(failureEffect(machine, seen)));
-const worded = ({ severity, why }: FailureEffect): string => `${severity}: ${why}`;
+  membersByMachine(seen).map(machine => worded(impactIfMachineFails(machine, seen)));
+const worded = ({ severity, why }: MachineFailureImpact): string => `${severity}: ${why}`;
 
 const PAUSE = 'pause: 2 to 3 s without a leader';
 const NOTHING = 'none: nothing stops';
 const thin = (one: readonly string[], two: readonly string[] = []): Partial<ClusterSurvey> => ({
-  thin_tables: known({ one_replica: one, two_replicas: two, cut: false }),
+  thin_tables: knownValue({ one_replica: one, two_replicas: two, cut: false }),
 });
 
 const DOWN = 'none: it is down already';
 const unhealthy = (count: number, own = 0): Partial<ClusterSurvey> => ({
-  tablets: known({ total: 144, unhealthy: count, own_unhealthy: own }),
+  tablets: knownValue({ total: 144, unhealthy: count, own_unhealthy: own }),
 });
 const withBackends = (seen: ClusterSurvey, chosen: readonly number[], change: Partial<BackendRow>): ClusterSurvey => ({
   ...seen,
@@ -96,7 +96,7 @@ test.each<[string, ClusterSurvey, string[]]>([
   ],
   [
     'tables that nobody saw allow no promise',
-    cluster(3, { thin_tables: unknown('slow') }),
+    cluster(3, { thin_tables: unknownWithReason('slow') }),
     Array.from({ length: 3 }, () => 'unknown: not known: tables not seen'),
   ],
   [

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { machineFindings } from '#deploy/features/look/machine-findings.ts';
-import { known, unknown } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
 import type { MachineInventory, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
 import { node } from './seen.ts';
 
@@ -15,8 +15,8 @@ const machine = (nodes: readonly RunningNode[], facts: Record<string, string> = 
 
 const told = (...machines: MachineInventory[]): string[] =>
   machineFindings({
-    '10.0.0.99': unknown('SSH does not answer'),
-    ...Object.fromEntries(machines.map((one, at) => [`10.0.0.${11 + at}`, known(one)])),
+    '10.0.0.99': unknownWithReason('SSH does not answer'),
+    ...Object.fromEntries(machines.map((one, at) => [`10.0.0.${11 + at}`, knownValue(one)])),
   }).map(({ level, code, text }) => `${level} ${code}: ${text}`);
 
 test('machines that are alike and well set have none', () => {

@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
 import { assessCluster } from '#deploy/features/look/assessment.ts';
-import { assessmentPage } from '#deploy/features/look/page.ts';
-import { known, unknown } from '#deploy/planner/world/world.ts';
+import { renderClusterAssessment } from '#deploy/features/look/page.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
 import type { MachineInventory, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { textWidth } from '#deploy/report/terminal-text.ts';
 import { backend, cluster, frontend } from './seen.ts';
 
-const shown = (seen: ClusterSurvey): string => assessmentPage(assessCluster(seen), 'never');
+const shown = (seen: ClusterSurvey): string => renderClusterAssessment(assessCluster(seen), 'never');
 const widest = (text: string): number => Math.max(...text.split('\n').map(textWidth));
 
 test('three machines fit on a screen, with what the next release asks for', () => {
-  const seen = cluster(3, { fe_settings: { '10.0.0.12': unknown('10.0.0.12:9030 cannot be reached') } });
+  const seen = cluster(3, { fe_settings: { '10.0.0.12': unknownWithReason('10.0.0.12:9030 cannot be reached') } });
   expect(shown(seen)).toMatchSnapshot();
 });
 
@@ -30,17 +30,20 @@ test('StarRocks without containers is not taken over, but the way is said', () =
     memory_nodes: '',
   });
   const machine = (unit: string) =>
-    known({ facts: {}, root: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineInventory);
+    knownValue({ facts: {}, root: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineInventory);
   const machines = { '10.0.0.11': machine('starrocks-fe.service'), '10.0.0.12': machine('starrocks-fe.service') };
-  const text = assessmentPage(assessCluster(cluster(3), machines), 'never');
+  const text = renderClusterAssessment(assessCluster(cluster(3), machines), 'never');
   expect(text.slice(text.indexOf('From processes'))).toMatchSnapshot();
 });
 
 test('without a majority, an FE that does not answer is unknown, whatever the asked one remembers', () => {
-  const silent = unknown('10.0.0.12:9030 cannot be reached');
+  const silent = unknownWithReason('10.0.0.12:9030 cannot be reached');
   const { fe_settings } = cluster(3);
   const seen = cluster(3, { led: false, fe_settings: { ...fe_settings, '10.0.0.12': silent, '10.0.0.13': silent } });
-  const text = assessmentPage(assessCluster(seen, { '10.0.0.12': unknown('no route to host') }), 'never');
+  const text = renderClusterAssessment(
+    assessCluster(seen, { '10.0.0.12': unknownWithReason('no route to host') }),
+    'never',
+  );
   expect(text).toMatch(/^10\.0\.0\.12 +unknown +unknown .+ not known: no answer$/m);
   // Its machine may still run the BE.
   expect(text).toMatch(/^10\.0\.0\.13 +unknown +1 /m);
@@ -57,7 +60,7 @@ test('no line is wider than 80 columns, and names of tables cannot act on the te
   const long = `shop.${'äußerst_lang_'.repeat(12)}`;
   const text = shown({
     ...cluster(3),
-    thin_tables: known({ one_replica: [long, 'shop.\u001b[2J', 'a.b'], two_replicas: ['数据库.订单'], cut: true }),
+    thin_tables: knownValue({ one_replica: [long, 'shop.\u001b[2J', 'a.b'], two_replicas: ['数据库.订单'], cut: true }),
     backends: [backend('10.0.0.11'), backend('warehouse-node-17.frankfurt.example.com', { alive: false })],
   });
   expect(widest(text)).toBeLessThanOrEqual(80);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
-import { known } from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/world.ts';
 import type { RunningNode } from '#deploy/remote/machine/machine-seen.ts';
 import { parseChangedBeSettings, parseStorageDisks } from '#deploy/remote/starrocks/survey-statements.ts';
 import { transcript } from '../../remote/starrocks/transcript.ts';
@@ -16,7 +16,7 @@ test('of the 21 settings that a BE prints otherwise than their defaults, four we
 });
 
 test('a BE that is down has told no settings, so none are guessed', () => {
-  const seen = cluster(2, { be_settings: known({ '10011': { mem_limit: '3G' } }) });
+  const seen = cluster(2, { be_settings: knownValue({ '10011': { mem_limit: '3G' } }) });
   const backends = seen.backends.map((row, at) => ({ ...row, alive: at === 0 }));
   const { text, notes } = importRunningCluster({ ...seen, backends }, {}, null);
   expect(text.match(/mem_limit: .*/g)).toEqual(['mem_limit: 3G']);
@@ -26,9 +26,9 @@ test('a BE that is down has told no settings, so none are guessed', () => {
 const mounts = { '/opt/starrocks/be/storage': '/ssd', '/opt/starrocks/be/storage-1': '/hdd' };
 
 function imported(disks: string, be: Partial<RunningNode>) {
-  const seen = cluster(1, { disks: { '10011': known(parseStorageDisks(transcript(`4.1/${disks}.tsv`))) } }, 1);
+  const seen = cluster(1, { disks: { '10011': knownValue(parseStorageDisks(transcript(`4.1/${disks}.tsv`))) } }, 1);
   const nodes = [node('fe'), node('be', { container: container({ mounts }), ...be })];
-  return importRunningCluster(seen, { '10.0.0.11': known({ facts: {}, root: true, nodes }) }, null);
+  return importRunningCluster(seen, { '10.0.0.11': knownValue({ facts: {}, root: true, nodes }) }, null);
 }
 
 const SSD_AND_HDD = /- path: \/ssd\n +medium: SSD\n +- path: \/hdd\n(?! +medium)/;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
-import { known } from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/world.ts';
 import { cluster, container, node } from './seen.ts';
 
 const [META, STORAGE] = ['/opt/starrocks/fe/meta', '/opt/starrocks/be/storage'];
@@ -11,7 +11,7 @@ it.each(['/data2/be', '/srv/sr/data/be/storage2', '/srv/sr/disk2'])(
   second => {
     const mounts = { [STORAGE]: '/srv/sr/data/be/storage', [`${STORAGE}-1`]: second };
     const seen = cluster(1, {}, 1);
-    const disks = known(
+    const disks = knownValue(
       Object.keys(mounts).map(path => ({
         path,
         medium: 'HDD',
@@ -27,7 +27,7 @@ it.each(['/data2/be', '/srv/sr/data/be/storage2', '/srv/sr/disk2'])(
     ];
     const { text } = importRunningCluster(
       { ...seen, disks: Object.fromEntries(seen.backends.map(({ id }) => [id, disks])) },
-      { '10.0.0.11': known({ facts: {}, root: true, nodes }) },
+      { '10.0.0.11': knownValue({ facts: {}, root: true, nodes }) },
       null,
     );
     const [host] = compile({ file: 'cluster.yaml', text, previous: null }).clusterJson?.hosts ?? [];

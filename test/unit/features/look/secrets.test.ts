@@ -4,7 +4,7 @@ import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
 import { describeSettingChanges } from '#deploy/planner/world/describe-changes.ts';
-import { known } from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/world.ts';
 import type { RunningNode } from '#deploy/remote/machine/machine-seen.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, node } from './seen.ts';
@@ -17,7 +17,7 @@ const codes = (text: string): string[] =>
 const imported = (fe: Partial<RunningNode>, more: Partial<ClusterSurvey> = {}): string =>
   importRunningCluster(
     cluster(1, more, 1),
-    { '10.0.0.11': known({ facts: {}, root: true, nodes: [node('fe', fe), node('be')] }) },
+    { '10.0.0.11': knownValue({ facts: {}, root: true, nodes: [node('fe', fe), node('be')] }) },
     null,
   ).text;
 
@@ -26,7 +26,7 @@ describe.each([
   ['a token as the user of a URL', 'https://hunter2@sso.example/keys'],
   ['a password among the parameters of a URL', 'https://sso.example/keys?user=sr&password=hunter2'],
 ])('%s', (_, url) => {
-  const told = { fe_settings: { '10.0.0.11': known({ jwt_jwks_url: url }) } };
+  const told = { fe_settings: { '10.0.0.11': knownValue({ jwt_jwks_url: url }) } };
 
   test('in a conf file becomes a variable of the run', () => {
     const text = imported({ conf: `jwt_jwks_url = ${url}\n` });
@@ -46,7 +46,7 @@ describe.each([
   });
 
   test('among the properties of the storage volume does too', () => {
-    const volume = known({
+    const volume = knownValue({
       location: 's3://lake/a',
       properties: { 'aws.s3.endpoint': url, 'aws.s3.region': 'eu-central-1', 'aws.s3.use_instance_profile': 'true' },
     });
@@ -76,7 +76,7 @@ describe.each([
   });
 
   test('is shown neither where FEs differ nor where a setting changes', () => {
-    const fe_settings = { ...told.fe_settings, '10.0.0.12': known({ jwt_jwks_url: '' }) };
+    const fe_settings = { ...told.fe_settings, '10.0.0.12': knownValue({ jwt_jwks_url: '' }) };
     const page = JSON.stringify(assessCluster(cluster(3, { fe_settings })));
     expect(page).toContain('jwt_jwks_url: a secret on 10.0.0.11');
     expect(page).not.toContain('hunter2');

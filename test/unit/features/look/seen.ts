@@ -1,4 +1,4 @@
-import { type BackendRow, type FrontendRow, known } from '#deploy/planner/world/world.ts';
+import { type BackendRow, type FrontendRow, knownValue } from '#deploy/planner/world/world.ts';
 import type { InventoryContainer, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
 import type { ClusterSurvey, StorageDisk } from '#deploy/remote/starrocks/survey-types.ts';
 
@@ -95,12 +95,12 @@ export function cluster(machines: number, more: Partial<ClusterSurvey> = {}, fes
     frontends,
     backends,
     compute_nodes: [],
-    tablets: known({ total: 120, unhealthy: 0 }),
-    thin_tables: known({ one_replica: [], two_replicas: [], cut: false }),
-    disks: Object.fromEntries(backends.map(({ id }) => [id, known([disk()])])),
-    fe_settings: Object.fromEntries(frontends.map(({ host }) => [host, known({ qe_max_connection: '4096' })])),
+    tablets: knownValue({ total: 120, unhealthy: 0 }),
+    thin_tables: knownValue({ one_replica: [], two_replicas: [], cut: false }),
+    disks: Object.fromEntries(backends.map(({ id }) => [id, knownValue([disk()])])),
+    fe_settings: Object.fromEntries(frontends.map(({ host }) => [host, knownValue({ qe_max_connection: '4096' })])),
     fe_aliases: { disable_balance: 'tablet_sched_disable_balance' },
-    be_settings: known({}),
+    be_settings: knownValue({}),
     ...more,
   };
 }

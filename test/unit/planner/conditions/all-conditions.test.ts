@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import {
-  evaluateAllConditions,
+  evaluateAllMachineConditions,
   evaluatePreflight,
   type MachineCheck,
   runMachineChecks,
@@ -12,7 +12,13 @@ import { MACHINE_CONDITIONS } from '#deploy/planner/conditions/all-conditions.ts
 import { shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { allServicesOf } from '#deploy/planner/world/placement.ts';
-import { known, type ObservedMachine, reachedMachines, unknown, type World } from '#deploy/planner/world/world.ts';
+import {
+  knownValue,
+  type ObservedMachine,
+  reachedMachines,
+  unknownWithReason,
+  type World,
+} from '#deploy/planner/world/world.ts';
 import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
 import {
   boundToNode,
@@ -42,7 +48,7 @@ function machineWith(lacks: readonly Lack[]) {
   };
   const world: World = {
     ...emptyWorld(two),
-    hosts: { '10.0.0.1': known(machine), '10.0.0.2': known({ ...wellMachine(), images }) },
+    hosts: { '10.0.0.1': knownValue(machine), '10.0.0.2': knownValue({ ...wellMachine(), images }) },
   };
   return { answer, world };
 }
@@ -127,7 +133,7 @@ describe('a machine', () => {
     ['yes', /^# To be root there, write `ssh: \{ user: root, sudo: true \}`/],
     ['no', /sudoers\.d\/starrocks-ha {3}# To be root there, write `ssh:/],
   ])('where the user needs to be root is told that alone, with sudo allowed: %s', (sudo, mend) => {
-    const docker = unknown('the SSH user may not use it (permission denied on its socket)');
+    const docker = unknownWithReason('the SSH user may not use it (permission denied on its socket)');
     expect(checksOf({ sudo, swap_kib: '9' }, { ...wellMachine(), docker, visitor: true })).toEqual([
       {
         host: '10.0.0.1',
@@ -201,8 +207,8 @@ describe('a storage disk with little space', () => {
 });
 
 describe('packages are named as the distribution of the machine names them', () => {
-  const bare = { ...wellMachine(), docker: unknown('docker is not installed') };
-  const old = { ...wellMachine(), docker: unknown('the Compose plugin (docker compose, v2) is missing') };
+  const bare = { ...wellMachine(), docker: unknownWithReason('docker is not installed') };
+  const old = { ...wellMachine(), docker: unknownWithReason('the Compose plugin (docker compose, v2) is missing') };
   const mend = (system: string, machine: ObservedMachine, check: string, facts = {}) =>
     checksOf({ system, ...facts }, machine)
       .find(one => one.check === check)
@@ -306,7 +312,7 @@ describe('the command that mends', () => {
 
 describe('what `doctor --fix` may do', () => {
   const changesOf = (facts: Readonly<Record<string, string>>, machine = wellMachine()) =>
-    evaluateAllConditions(examined(facts, machine)).flatMap(({ changes = [] }) => changes);
+    evaluateAllMachineConditions(examined(facts, machine)).flatMap(({ changes = [] }) => changes);
 
   it('holds no change that could hurt what else runs there', () => {
     const hurts = /\b(reboot|restart|kill|rm|remount|makestep|sshd|prune|purge|remove)\b/;
@@ -332,7 +338,7 @@ describe('what `doctor --fix` may do', () => {
     expect([level('yes'), level('no')]).toEqual(['warn', 'ok']);
     const three = cluster([{}, {}, {}]);
     const changes = (facts: Readonly<Record<string, string>>) =>
-      evaluateAllConditions(examined(facts, wellMachine(), three)).flatMap(one => one.changes ?? []);
+      evaluateAllMachineConditions(examined(facts, wellMachine(), three)).flatMap(one => one.changes ?? []);
     expect(changes({ firewall, shut_out: 'yes' })).toHaveLength(2);
     expect(changes({ firewall })).toEqual([]);
   });

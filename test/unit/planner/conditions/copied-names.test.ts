@@ -2,11 +2,11 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { preflightProbeQuestions } from '#deploy/diagnose/machine-checks.ts';
+import { probesForPreflightChecks } from '#deploy/diagnose/machine-checks.ts';
 import { type ConditionResult, evaluateCondition } from '#deploy/planner/conditions/condition.ts';
 import { CONTAINER_HOSTS_FILE_IS_CURRENT } from '#deploy/planner/conditions/host-names.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
-import { known, reachedMachines, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { machineFixCommand } from '#deploy/remote/machine/make-change.ts';
 import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/probe.ts';
 import { Machine } from '../../remote/machine/machine.ts';
@@ -17,7 +17,7 @@ const named: ClusterJson = JSON.parse(JSON.stringify(addressed).replaceAll(/10\.
 const running = deployed(named);
 const withNew = (world: World, address: string): World => ({
   ...world,
-  hosts: { ...world.hosts, [address]: known(emptyMachine()) },
+  hosts: { ...world.hosts, [address]: knownValue(emptyMachine()) },
 });
 
 const ALL = '10.0.0.1 db-1\n10.0.0.2 db-2\n10.0.0.3 db-3\n';
@@ -104,7 +104,7 @@ describe('before a deploy', () => {
       gates: [],
       outage: null,
     };
-    return [...preflightProbeQuestions(desired, world, [{ steps: [step] }])].flatMap(([address, all]) =>
+    return [...probesForPreflightChecks(desired, world, [{ steps: [step] }])].flatMap(([address, all]) =>
       all.flatMap(one => (one.kind === 'machine' ? [`${address} ${one.before}`] : [])),
     );
   }
@@ -119,6 +119,6 @@ describe('before a deploy', () => {
 
   it('no other machine is asked in a cluster with addresses, and none if there is nothing to do', () => {
     expect(asked(addressed, withNew(deployed(addressed), '10.0.0.3'), 'add', '10.0.0.3')).toEqual(['10.0.0.3 add']);
-    expect(preflightProbeQuestions(named, running, []).size).toBe(0);
+    expect(probesForPreflightChecks(named, running, []).size).toBe(0);
   });
 });

@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type MachineCheck, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
-import type { ConnectResult, MachineEvidence } from '#deploy/planner/conditions/condition.ts';
-import { type ObservedMachine, unknown } from '#deploy/planner/world/world.ts';
+import type { ConnectResult, MachineCheckInput } from '#deploy/planner/conditions/condition.ts';
+import { type ObservedMachine, unknownWithReason } from '#deploy/planner/world/world.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 
 /** The same cluster, whose BEs use the memory of one NUMA node. */
@@ -101,7 +101,13 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     { machine: { lock: { run: 'run 7', actor: 'you', commit: '', since: '' } } },
     ...(['warn', 'run 7', 'unlock'] as const),
   ],
-  ['Docker Engine', { machine: { docker: unknown('docker is not installed') } }, 'fail', 'not installed', 'docker.io'],
+  [
+    'Docker Engine',
+    { machine: { docker: unknownWithReason('docker is not installed') } },
+    'fail',
+    'not installed',
+    'docker.io',
+  ],
   [
     'Compose v2',
     { machine: { docker: { known: true, value: { engine: '28', compose: '1.29.2' } } } },
@@ -248,7 +254,7 @@ export function examined(
   machine: ObservedMachine = wellMachine(),
   from: ClusterJson = desired,
   files: ReadonlyMap<string, Buffer> = new Map(),
-): MachineEvidence {
+): MachineCheckInput {
   const [host] = from.hosts;
   if (host === undefined) throw new Error('there is a host');
   const fleet = { desired: from, machines: new Map([[host.address, machine]]) };

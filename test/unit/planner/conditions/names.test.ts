@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
+import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import { blockingConditionProblems } from '#deploy/planner/conditions/condition.ts';
-import { HOST_NAMES_RESOLVE, ownAddresses } from '#deploy/planner/conditions/host-names.ts';
+import { formatSelfResolvedIps, HOST_NAMES_RESOLVE } from '#deploy/planner/conditions/host-names.ts';
 import { cluster } from '../plan/worlds.ts';
 import { examined, good, wellMachine } from './examined.ts';
 
@@ -13,7 +13,7 @@ const named: ClusterJson = JSON.parse(
 
 /** What `doctor` says of the first machine, which knows these names. */
 function found(known_names: string, own_addresses = 'db-1=10.0.0.1 db-2=10.0.0.2 db-3=10.0.0.3') {
-  const all = evaluateAllConditions(examined({ known_names, own_addresses }, wellMachine(), named));
+  const all = evaluateAllMachineConditions(examined({ known_names, own_addresses }, wellMachine(), named));
   const [one] = all.filter(({ name }) => name === HOST_NAMES_RESOLVE.name);
   if (one === undefined) throw new Error('nobody looked at the names');
   return {
@@ -46,7 +46,7 @@ it('another name of an address is only told', () => {
 });
 
 it('nobody looks up names in a cluster with addresses', () => {
-  expect(evaluateAllConditions(examined()).some(({ name }) => name === HOST_NAMES_RESOLVE.name)).toBe(false);
+  expect(evaluateAllMachineConditions(examined()).some(({ name }) => name === HOST_NAMES_RESOLVE.name)).toBe(false);
 });
 
 it('each machine knows its own address best, unless it is the one that Debian writes', () => {
@@ -55,7 +55,7 @@ it('each machine knows its own address best, unless it is the one that Debian wr
     const one = examined({ known_names }, wellMachine(), { ...named, hosts: hosts.slice(at) });
     return { ...one, answer: { machine: { ...good, known_names }, reach: {} } };
   };
-  expect(ownAddresses([of(0, 'db-1=10.0.0.1=db-1 db-2=9.9.9.9=?'), of(1, 'db-2=127.0.1.1=db-2')])).toBe(
+  expect(formatSelfResolvedIps([of(0, 'db-1=10.0.0.1=db-1 db-2=9.9.9.9=?'), of(1, 'db-2=127.0.1.1=db-2')])).toBe(
     'db-1=10.0.0.1',
   );
 });

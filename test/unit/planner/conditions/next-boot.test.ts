@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
+import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import { type MachineChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
 import { machineFixCommand } from '#deploy/remote/machine/make-change.ts';
 import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/probe.ts';
@@ -28,7 +28,7 @@ async function found(facts: Readonly<Record<string, string>> = {}) {
   machine.fakeCommand('getent', 'exit 2');
   const told = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout).machine;
   const { late_settings = '?', hosts_template = '?', passing_lines = '?' } = told;
-  const all = evaluateAllConditions(examined({ late_settings, hosts_template, passing_lines, ...facts }));
+  const all = evaluateAllMachineConditions(examined({ late_settings, hosts_template, passing_lines, ...facts }));
   return all.filter(({ level }) => level !== 'ok');
 }
 
@@ -107,6 +107,6 @@ describe('/etc/hosts', () => {
 });
 
 it('swap stays off also where systemd would find it without /etc/fstab', () => {
-  const [swap] = evaluateAllConditions(examined({ swap_kib: '9' })).filter(({ level }) => level !== 'ok');
+  const [swap] = evaluateAllMachineConditions(examined({ swap_kib: '9' })).filter(({ level }) => level !== 'ok');
   expect(swap?.command).toContain('sudo systemctl mask swap.target');
 });

@@ -5,7 +5,7 @@ import { otherClusterProblems } from '#deploy/planner/conditions/access.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import { type BackendRow, type FrontendRow, known, type World } from '#deploy/planner/world/world.ts';
+import { type BackendRow, type FrontendRow, knownValue, type World } from '#deploy/planner/world/world.ts';
 import { recipe } from '../../../worlds/recipe.ts';
 import { triple } from '../../../worlds/triple.ts';
 import { withMachine } from './worlds.ts';
@@ -35,7 +35,7 @@ function surprised(world: World, { kind, at, looked_up }: typeof surprise extend
     const names = looked_up && row !== undefined ? { names: { 'node.example': row.host } } : {};
     return {
       ...world,
-      cluster: known({ ...value, ...names, frontends: edit(value.frontends), backends: edit(value.backends) }),
+      cluster: knownValue({ ...value, ...names, frontends: edit(value.frontends), backends: edit(value.backends) }),
     };
   };
   if (kind === 'renamed') return changed(one => ({ ...one, host: 'node.example' }));

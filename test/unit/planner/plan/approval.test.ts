@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { approvalOf, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
-import { waveImpacts } from '#deploy/planner/plan/impact.ts';
+import { approvalForPlan, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
+import { availabilityImpactPerWave } from '#deploy/planner/plan/impact.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -13,7 +13,7 @@ const changed = cluster([{ be_conf: 'new' }, { be_conf: 'new' }, {}]);
 const planOf = (desired: ClusterJson, world: World) => makePlan(desired, world, everything);
 
 describe('what was approved', () => {
-  const approval = approvalOf(changed, planOf(changed, deployed(before)));
+  const approval = approvalForPlan(changed, planOf(changed, deployed(before)));
 
   it('names services, actions and new digests, and not who leads or what runs now', () => {
     expect(approval.steps).toEqual([
@@ -21,7 +21,7 @@ describe('what was approved', () => {
       { host: '10.0.0.2', service: 'starrocks-be', action: 'restart', digest: 'be-0-new', outage: null },
     ]);
     const down = stopped(deployed(before), '10.0.0.1', 'starrocks-fe');
-    expect(approvalOf(changed, planOf(changed, down)).tree).toBe(approval.tree);
+    expect(approvalForPlan(changed, planOf(changed, down)).tree).toBe(approval.tree);
   });
 
   it('covers any part of it: another run has done the rest', () => {
@@ -66,7 +66,7 @@ describe('what was approved', () => {
     ['a timeout', { ...changed, timeouts: { ...changed.timeouts, drain: 1 } }],
     ['the variable of the password', { ...changed, password_env: 'STARROCKS_PASSWORD' }],
   ])('has another tree for another %s, which stands in no file of a host', (_what, other) => {
-    expect(approvalOf(other, planOf(changed, deployed(before))).tree).not.toBe(approval.tree);
+    expect(approvalForPlan(other, planOf(changed, deployed(before))).tree).not.toBe(approval.tree);
   });
 
   it('covers an outage only when that was shown, and the same step without one as well', () => {
@@ -75,16 +75,16 @@ describe('what was approved', () => {
     const steps = plannedSteps(desired, deployed(was));
     const outages = steps.flatMap(step => step.outage ?? []);
     expect(outages.length).toBe(1);
-    const shown = approvalOf(desired, planOf(desired, deployed(was)));
+    const shown = approvalForPlan(desired, planOf(desired, deployed(was)));
     const quiet = steps.map(step => ({ ...step, outage: null }));
     expect([unapprovedSteps(shown, desired, steps), unapprovedSteps(shown, desired, quiet)]).toEqual([[], []]);
-    const unseen = approvalOf(desired, { digest: '', waves: [{ steps: quiet }] });
+    const unseen = approvalForPlan(desired, { digest: '', waves: [{ steps: quiet }] });
     expect(unapprovedSteps(unseen, desired, steps).map(step => step.outage)).toEqual(outages);
   });
 
   it('has another tree for another generated/, and the same digest for the same plan', () => {
     const other = cluster([{ be_conf: 'new' }, { be_conf: 'new' }, { app: 'x' }]);
-    expect(approvalOf(other, planOf(other, deployed(before))).tree).not.toBe(approval.tree);
+    expect(approvalForPlan(other, planOf(other, deployed(before))).tree).not.toBe(approval.tree);
     expect(planOf(changed, deployed(before)).digest).toBe(approval.digest);
   });
 });
@@ -93,7 +93,7 @@ describe('what a wave takes away', () => {
   it('counts followers and replicas while each node is down', () => {
     const desired = cluster([{ fe_conf: 'x' }, { be_conf: 'y' }, {}]);
     const plan = planOf(desired, deployed(before));
-    const told = waveImpacts(desired, plan);
+    const told = availabilityImpactPerWave(desired, plan);
     expect(plan.waves.map((wave, at) => [wave.title, told[at]])).toEqual([
       [
         'upload the files and pull the images',
@@ -131,6 +131,6 @@ describe('what a wave takes away', () => {
   it('takes nothing away by adding a machine', () => {
     const grown = cluster([{}, {}, {}, {}]);
     const world = meets(grown, deployed(before));
-    expect(waveImpacts(grown, planOf(grown, world)).flatMap(impact => impact.down)).toEqual([]);
+    expect(availabilityImpactPerWave(grown, planOf(grown, world)).flatMap(impact => impact.down)).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
-import { buildView, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
+import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/planner/world/gates.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -59,7 +59,7 @@ it('restarts a third of the compute nodes at a time', () => {
 it('restarts no compute node while too many others are away', () => {
   const desired = cluster(lake(['a', 'a']));
   const world = stopped(deployed(desired), '10.0.0.5', 'starrocks-cn');
-  const v = buildView({ desired, world, request: everything, memory: initialRunMemory(world) });
+  const v = buildView({ desired, world, request: everything, memory: initialRunProgress(world) });
   const without = (host: number) =>
     whyGateFails({ kind: 'compute-without', nodes: [`10.0.0.${host}/starrocks-cn`] }, v);
   expect(without(4)).toContain('2 of 2 compute nodes would be down');

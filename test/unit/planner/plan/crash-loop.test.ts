@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Container, unknown, type World } from '#deploy/planner/world/world.ts';
+import { type Container, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, meets, prepared, stopped, story, withContainer } from './worlds.ts';
 
 const HOSTS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
@@ -23,7 +23,7 @@ it.each(MOMENTS)('BEs that crash again and again start together with the correct
 
 it.each(MOMENTS)('so do FEs (%j)', container => {
   const corrected = cluster(HOSTS.map(() => ({ fe_conf: 'x' })));
-  const dark = { ...crashing('starrocks-fe', container), cluster: unknown('no FE answers') };
+  const dark = { ...crashing('starrocks-fe', container), cluster: unknownWithReason('no FE answers') };
   expect(story(corrected, meets(corrected, dark))).toEqual([
     prepared(1, 2, 3),
     HOSTS.map(host => `start starrocks-fe on ${host}`),

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { waveImpacts } from '#deploy/planner/plan/impact.ts';
+import { availabilityImpactPerWave } from '#deploy/planner/plan/impact.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { cluster, deployed, everything, type HostSketch, meets, stopped } from './worlds.ts';
 
 /** What restarting BEs takes away, wave by wave. */
 const told = (was: ClusterJson, now: ClusterJson, world = meets(now, deployed(was))) => {
   const plan = makePlan(now, world, everything);
-  const found = waveImpacts(now, plan);
+  const found = availabilityImpactPerWave(now, plan);
   return plan.waves.flatMap(({ title }, at) =>
     title === 'restart BEs' ? [[found[at]?.replicas?.left, found[at]?.next_failure ?? null]] : [],
   );
@@ -51,14 +51,14 @@ describe('what is left of a tablet in the worst case', () => {
     const twins = of([{ be: 2 }, { be: 1 }, {}, {}, {}], '', 3);
     const world = stopped(deployed(twins), '10.0.0.1', 'starrocks-be');
     const plan = { waves: [{ title: 'look', steps: [], meets: world }] };
-    expect(waveImpacts(twins, plan)[0]?.replicas).toEqual({ away: 2, allowed: 1, left: 2, all: 3 });
+    expect(availabilityImpactPerWave(twins, plan)[0]?.replicas).toEqual({ away: 2, allowed: 1, left: 2, all: 3 });
   });
 });
 
 describe('what clients notice', () => {
   const three = (fe_conf: string, be_conf = ''): HostSketch[] => [1, 2, 3].map(() => ({ fe_conf, be_conf }));
   const noticed = (was: ClusterJson, now: ClusterJson) => {
-    const impact = waveImpacts(now, makePlan(now, meets(now, deployed(was)), everything));
+    const impact = availabilityImpactPerWave(now, makePlan(now, meets(now, deployed(was)), everything));
     return [...new Set(impact.flatMap(({ clients }) => clients.map(text => text.slice(0, 20))))];
   };
   const [tables, queries, labels] = ['CREATE TABLE fails w', 'Queries that run on ', 'After its restart, a'];

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
-import { buildView, EMPTY_RUN_MEMORY } from '#deploy/planner/world/cluster-view.ts';
-import { unknown, type World } from '#deploy/planner/world/world.ts';
+import { buildView, EMPTY_RUN_PROGRESS } from '#deploy/planner/world/cluster-view.ts';
+import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
   cluster,
@@ -100,7 +100,7 @@ it('an FE that cannot change its role now does not restart in the new one either
   const was = cluster([{}, {}, {}, { fe: 'observer', be: 0 }]);
   const desired = cluster([{}, {}, { fe: 'observer', fe_conf: 'x' }, { fe: 'observer', be: 0, fe_conf: 'x' }]);
   const down = stopped(uploaded(desired, meets(desired, deployed(was))), '10.0.0.2', 'starrocks-fe');
-  const cut = { ...down, hosts: { ...down.hosts, '10.0.0.2': unknown('no route to host') } };
+  const cut = { ...down, hosts: { ...down.hosts, '10.0.0.2': unknownWithReason('no route to host') } };
   expect(story(desired, cut)).toEqual([['restart starrocks-fe on 10.0.0.4'], later('E_GATE', 3)]);
 });
 
@@ -141,9 +141,9 @@ describe('a machine with a problem of its own', () => {
       decideNext(
         buildView({
           desired,
-          world: { ...met, cluster: unknown('no FE leads') },
+          world: { ...met, cluster: unknownWithReason('no FE leads') },
           request: everything,
-          memory: EMPTY_RUN_MEMORY,
+          memory: EMPTY_RUN_PROGRESS,
         }),
       );
     expect(decision(world)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { unknown, type World } from '#deploy/planner/world/world.ts';
+import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,
@@ -20,7 +20,7 @@ const away = (sketches: readonly HostSketch[]): HostSketch[] =>
 
 function unseen(world: World, address: string): World {
   const answers = Object.fromEntries(Object.entries(world.answers).filter(([key]) => !key.startsWith(`${address}/`)));
-  return { ...world, answers, hosts: { ...world.hosts, [address]: unknown('it is in maintenance') } };
+  return { ...world, answers, hosts: { ...world.hosts, [address]: unknownWithReason('it is in maintenance') } };
 }
 
 const three = [{}, {}, {}];

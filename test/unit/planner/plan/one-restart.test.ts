@@ -1,12 +1,12 @@
 import { afterEach, expect, it } from 'vitest';
-import { CONTAINER_CHANGES, type ContainerChange } from '#compiler/emit/kept-digests.ts';
+import { CONTAINER_CHANGES, type ReleaseChangeNeedingNewContainer } from '#compiler/emit/kept-digests.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { settingsToChange } from '#deploy/remote/repository/settings-to-change.ts';
+import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-to-change.ts';
 import { Compiled } from '../world/compiled.ts';
 
-const changes = CONTAINER_CHANGES as ContainerChange[];
+const changes = CONTAINER_CHANGES as ReleaseChangeNeedingNewContainer[];
 const real = [...CONTAINER_CHANGES];
 afterEach(() => void changes.splice(0, changes.length, ...real));
 
@@ -50,7 +50,7 @@ it('settings that need a restart and others that do not restart each node once',
   const before = new Compiled();
   const after = new Compiled(SETTINGS);
   const world = after.runningAs(before);
-  expect(restarts(after, { ...world, ...settingsToChange(after.desired, world) })).toEqual(
+  expect(restarts(after, { ...world, ...diffSettingsAgainstMachines(after.desired, world) })).toEqual(
     each('starrocks-fe', 'starrocks-be'),
   );
 });

@@ -3,7 +3,7 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/planner/world/gates.ts';
-import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
   cluster,
@@ -24,8 +24,8 @@ const wiped = (world: World, host: string): World =>
 /** Its machine does not answer; what the leader says of it is as before. */
 const cut = (world: World, host: string, service: string): World => ({
   ...world,
-  hosts: { ...world.hosts, [host]: unknown('cut off') },
-  answers: { ...world.answers, [`${host}/${service}`]: unknown('cut off') },
+  hosts: { ...world.hosts, [host]: unknownWithReason('cut off') },
+  answers: { ...world.answers, [`${host}/${service}`]: unknownWithReason('cut off') },
 });
 
 const first = (lines: string[][], text: string): number =>
@@ -101,7 +101,7 @@ describe('a BE that nobody registered', () => {
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-be'),
     }));
-    const world = { ...bare, answers: { ...bare.answers, '10.0.0.2/starrocks-be': known(false) } };
+    const world = { ...bare, answers: { ...bare.answers, '10.0.0.2/starrocks-be': knownValue(false) } };
     expect(makePlan(was, world, everything).problems.map(one => one.code)).toEqual(['E_VERSION_AND_MORE']);
   });
 });
@@ -114,7 +114,7 @@ describe('an FE that lost its container while the release changes', () => {
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-fe'),
     }));
-    return { ...world, answers: { ...world.answers, '10.0.0.2/starrocks-fe': known(false) } };
+    return { ...world, answers: { ...world.answers, '10.0.0.2/starrocks-fe': knownValue(false) } };
   };
 
   it('waits for the BEs, because nothing of its old release is there to run', () => {

@@ -3,8 +3,14 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
-import { buildView, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
-import { type Container, known, type ObservedMachine, unknown, type World } from '#deploy/planner/world/world.ts';
+import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
+import {
+  type Container,
+  knownValue,
+  type ObservedMachine,
+  unknownWithReason,
+  type World,
+} from '#deploy/planner/world/world.ts';
 import {
   addedAgain,
   cluster,
@@ -72,7 +78,7 @@ describe('first bootstrap', () => {
   it('founds nothing while one machine does not answer, chosen or not', () => {
     const desired = cluster(three);
     const world = emptyWorld(desired);
-    const hosts = { ...world.hosts, '10.0.0.3': unknown('connection refused') };
+    const hosts = { ...world.hosts, '10.0.0.3': unknownWithReason('connection refused') };
     const plan = makePlan(desired, { ...world, hosts }, { ...everything, hosts: new Set(['10.0.0.1', '10.0.0.2']) });
     expect(plan.problems).toMatchSnapshot([{ code: 'E_FOUNDING_REFUSED' }]);
   });
@@ -367,14 +373,14 @@ describe('what is down', () => {
   it('keeps another follower from being restarted', () => {
     const before = deployed(cluster(three));
     const world = stopped(before, '10.0.0.3', 'starrocks-fe');
-    const gone = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknown('no route to host') } };
+    const gone = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no route to host') } };
     const desired = cluster([{}, { fe_conf: 'x' }, {}]);
     expect(story(desired, gone)).toEqual([prepared(2), ['later: E_GATE 10.0.0.2']]);
   });
 
   it('keeps another BE from being restarted', () => {
     const world = stopped(deployed(cluster(three)), '10.0.0.3', 'starrocks-be');
-    const gone = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknown('no route to host') } };
+    const gone = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no route to host') } };
     expect(story(cluster([{}, { be_conf: 'x' }, {}]), gone)).toEqual([prepared(2), ['later: E_GATE 10.0.0.2']]);
   });
 
@@ -411,7 +417,7 @@ describe('what is down', () => {
       (world, { address }) => stopped(stopped(world, address, 'starrocks-fe'), address, 'starrocks-be'),
       was,
     );
-    expect(story(desired, { ...all, cluster: unknown('connection refused') }).slice(0, 3)).toEqual([
+    expect(story(desired, { ...all, cluster: unknownWithReason('connection refused') }).slice(0, 3)).toEqual([
       [1, 2, 4].map(host => `start starrocks-fe on 10.0.0.${host}`),
       ['start starrocks-fe on 10.0.0.3'],
       [1, 2, 3, 4].map(host => `start starrocks-be on 10.0.0.${host}`),
@@ -492,7 +498,7 @@ describe('what is down', () => {
     ] as const) {
       const world = uploaded(wanted, joining(deployed(desired), meta, false));
       const decided = decideNext(
-        buildView({ desired: wanted, world, request: everything, memory: initialRunMemory(world) }),
+        buildView({ desired: wanted, world, request: everything, memory: initialRunProgress(world) }),
       );
       expect([what, decided]).toMatchObject([what, { kind: 'wait', hosts: ['10.0.0.2'], service: 'starrocks-fe' }]);
     }
@@ -550,7 +556,11 @@ describe('refusals, before anything is touched', () => {
       'E_PORT_TAKEN',
       withMachine(base, '10.0.0.1', m => ({ ...m, listeners: [{ port: 9010, owner: 'nginx (812)', service: null }] })),
     ],
-    ['no docker', 'E_DOCKER', withMachine(base, '10.0.0.1', m => ({ ...m, docker: unknown('docker: not found') }))],
+    [
+      'no docker',
+      'E_DOCKER',
+      withMachine(base, '10.0.0.1', m => ({ ...m, docker: unknownWithReason('docker: not found') })),
+    ],
     ['too little memory', 'E_MEMORY', withMachine(base, '10.0.0.1', m => ({ ...m, memory: 2 ** 30 }))],
     ['clocks apart', 'E_CLOCK', withMachine(base, '10.0.0.1', m => ({ ...m, clock_skew_ms: 61_000 }))],
     [
@@ -594,7 +604,7 @@ describe('refusals, before anything is touched', () => {
       'E_UNKNOWN_MEMBER',
       {
         ...base,
-        cluster: known({
+        cluster: knownValue({
           ...rows,
           frontends: [...rows.frontends, ...rows.frontends.slice(1, 2).map(row => ({ ...row, host: '10.0.0.9' }))],
         }),
@@ -605,7 +615,7 @@ describe('refusals, before anything is touched', () => {
       'E_UNKNOWN_MEMBER',
       {
         ...base,
-        cluster: known({
+        cluster: knownValue({
           ...rows,
           backends: [...rows.backends, ...rows.backends.slice(0, 1).map(row => ({ ...row, host: '10.0.0.9' }))],
         }),
@@ -614,7 +624,10 @@ describe('refusals, before anything is touched', () => {
     [
       'a moved FE port',
       'E_FE_PORT_MOVED',
-      { ...base, cluster: known({ ...rows, frontends: rows.frontends.map(row => ({ ...row, edit_log_port: 9011 })) }) },
+      {
+        ...base,
+        cluster: knownValue({ ...rows, frontends: rows.frontends.map(row => ({ ...row, edit_log_port: 9011 })) }),
+      },
     ],
   ] as const)('%s', (_what, code, world: World) => {
     const desired = cluster([{ be_conf: 'x' }, {}, {}]);
@@ -624,7 +637,7 @@ describe('refusals, before anything is touched', () => {
 
   it('a moved port of all FEs once, with each of them', () => {
     const moved = rows.frontends.map(row => ({ ...row, edit_log_port: 9011 }));
-    const world = { ...base, cluster: known({ ...rows, frontends: moved }) };
+    const world = { ...base, cluster: knownValue({ ...rows, frontends: moved }) };
     const { problems } = makePlan(cluster([{}, {}, {}]), world, everything);
     expect(problems).toHaveLength(1);
     expect(problems[0]?.detail).toHaveLength(3);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { whyStepMustNotStart } from '#deploy/planner/plan/refuse-step.ts';
-import { buildView, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
+import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, stopped } from './worlds.ts';
@@ -30,7 +30,7 @@ function refusal(step: Step, { locked = [host], allow_outage = false, world = is
   const seen = world(deployed(desired));
   const problem = whyStepMustNotStart(
     step,
-    buildView({ desired, world: seen, request: everything, memory: initialRunMemory(seen) }),
+    buildView({ desired, world: seen, request: everything, memory: initialRunProgress(seen) }),
     new Set(locked),
   );
   return problem === null ? null : [problem.code, problem.host, problem.message];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/planner/plan/next.ts';
-import { buildView, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,
@@ -23,7 +23,7 @@ const torn = (world: World): World => withUnhealthy(world, 30);
 const replaced = (): World => {
   const silent = ['starrocks-fe', 'starrocks-be'].reduce((at, service) => stopped(at, '10.0.0.3', service), before);
   const world = meets(desired, torn(withBackends(silent, '10.0.0.3', { tablet_num: 30 })));
-  return { ...world, hosts: { ...world.hosts, '10.0.0.3': known(emptyMachine()) } };
+  return { ...world, hosts: { ...world.hosts, '10.0.0.3': knownValue(emptyMachine()) } };
 };
 
 describe('a new machine at the address of one that died', () => {
@@ -37,7 +37,7 @@ describe('a new machine at the address of one that died', () => {
   });
 
   it('has all its tablets again before another BE restarts, though they were unhealthy when the run began', () => {
-    const memory = initialRunMemory(replaced());
+    const memory = initialRunProgress(replaced());
     const copying = uploaded(desired, torn(meets(desired, before)));
     const reason = '10.0.0.1/starrocks-be may be restarted';
     expect(decideNext(buildView({ desired, world: copying, request: everything, memory }))).toMatchObject({

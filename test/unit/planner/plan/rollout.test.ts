@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
-import { buildView, FULL_DEPLOY, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
-import { afterOperations } from '#deploy/planner/world/operation.ts';
-import { unknown, type World } from '#deploy/planner/world/world.ts';
+import { buildView, FULL_DEPLOY, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
+import { worldAfterOperations } from '#deploy/planner/world/operation.ts';
+import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import { type Recipe, recipe } from '../../../worlds/recipe.ts';
 import { triple } from '../../../worlds/triple.ts';
 import { becomes, cluster, deployed, heardAt, stopped, story, uploaded } from './worlds.ts';
@@ -26,7 +26,7 @@ describe('a rollout over BEs', () => {
   it('has the waves that all rules together choose', () => {
     const property = fc.property(rollout, one => {
       const { desired, truth } = triple(one);
-      const memory = initialRunMemory(truth.world);
+      const memory = initialRunProgress(truth.world);
       let at = truth.world;
       for (const { title, steps, meets } of simulateRun(desired, truth.world, FULL_DEPLOY).waves) {
         let decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, memory }));
@@ -37,7 +37,7 @@ describe('a rollout over BEs', () => {
         expect(decision).toMatchObject({ title, steps });
         expect(meets).toEqual(at);
         const operations = steps.flatMap(step => step.operations);
-        at = afterOperations(operations, desired, at, memory);
+        at = worldAfterOperations(operations, desired, at, memory);
       }
     });
     fc.assert(property, { numRuns: 300 });
@@ -45,7 +45,10 @@ describe('a rollout over BEs', () => {
 
   const [slow, dead] = ['10.0.0.5', '10.0.0.6'];
   it.each<[string, (world: World) => World]>([
-    ['answers', world => ({ ...world, answers: { ...world.answers, [`${slow}/starrocks-be`]: unknown('timed out') } })],
+    [
+      'answers',
+      world => ({ ...world, answers: { ...world.answers, [`${slow}/starrocks-be`]: unknownWithReason('timed out') } }),
+    ],
     [
       'is heard of',
       world => heardAt(world, '2026-12-23 10:00:30', { [`${slow}/starrocks-be`]: '2026-12-23 10:00:00' }),

@@ -1,17 +1,23 @@
-import type { BeService, ClusterJson, CompiledHost, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
+import type {
+  AuxiliaryService,
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { removedServicesByHost } from '#deploy/planner/review/assumed-world.ts';
-import { freshMachine, freshWorld } from '#deploy/planner/world/build-world.ts';
+import { emptyObservedMachine, worldOfEmptyMachines } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import {
   type BackendRow,
-  type ClusterRows,
+  type ClusterStatusRows,
   type Container,
   type FrontendRow,
-  known,
+  knownValue,
   type ObservedMachine,
   type World,
 } from '#deploy/planner/world/world.ts';
@@ -97,7 +103,7 @@ const cn = (sketch: HostSketch, version: string): BeService => ({
   digest: `cn-${sketch.cn}${released(version)}`,
 });
 
-const tool = (kind: ToolService['kind'], port: number, text: string): ToolService => ({
+const tool = (kind: AuxiliaryService['kind'], port: number, text: string): AuxiliaryService => ({
   kind,
   name: `starrocks-${kind}`,
   port,
@@ -108,7 +114,7 @@ const tool = (kind: ToolService['kind'], port: number, text: string): ToolServic
 
 export const MOVING = '10.0.0.100';
 
-const tools = ({ tools: text, proxy, keepalived }: HostSketch): ToolService[] => [
+const tools = ({ tools: text, proxy, keepalived }: HostSketch): AuxiliaryService[] => [
   ...(text === undefined
     ? []
     : [tool('prometheus', 9090, text), tool('alertmanager', 9093, text), tool('grafana', 3000, text)]),
@@ -172,10 +178,10 @@ export function cluster(sketches: readonly HostSketch[], policy: Partial<Cluster
   };
 }
 
-export const emptyMachine = (): ObservedMachine => freshMachine(64 * 2 ** 30);
+export const emptyMachine = (): ObservedMachine => emptyObservedMachine(64 * 2 ** 30);
 
 /** Fresh machines that all answer. */
-export const emptyWorld = (desired: ClusterJson): World => freshWorld(desired, 64 * 2 ** 30);
+export const emptyWorld = (desired: ClusterJson): World => worldOfEmptyMachines(desired, 64 * 2 ** 30);
 
 /** Where a deploy of `desired` onto fresh machines ends. */
 export function deployed(desired: ClusterJson): World {
@@ -196,18 +202,18 @@ export const becomes = (desired: ClusterJson, was: ClusterJson, before = deploye
 
 /** The world of `desired` met by the machines of a cluster that ran before, with new machines fresh. */
 export function meets(desired: ClusterJson, before: World): World {
-  const hosts = desired.hosts.map(host => [host.address, before.hosts[host.address] ?? known(emptyMachine())]);
+  const hosts = desired.hosts.map(host => [host.address, before.hosts[host.address] ?? knownValue(emptyMachine())]);
   return { ...before, hosts: Object.fromEntries(hosts) };
 }
 
-export function rowsOf({ cluster }: World): ClusterRows {
+export function rowsOf({ cluster }: World): ClusterStatusRows {
   if (!cluster.known) throw new Error(cluster.reason);
   return cluster.value;
 }
 
-export const withRows = (world: World, change: (rows: ClusterRows) => ClusterRows): World => ({
+export const withRows = (world: World, change: (rows: ClusterStatusRows) => ClusterStatusRows): World => ({
   ...world,
-  cluster: known(change(rowsOf(world))),
+  cluster: knownValue(change(rowsOf(world))),
 });
 
 /** The BEs of one machine, their rows changed. */
@@ -246,7 +252,7 @@ export const withMachine = (
   change: (machine: ObservedMachine) => ObservedMachine,
 ): World => ({
   ...world,
-  hosts: { ...world.hosts, [address]: known(change(machineOf(world, address))) },
+  hosts: { ...world.hosts, [address]: knownValue(change(machineOf(world, address))) },
 });
 
 export const withContainer = (world: World, address: string, service: string, change: Partial<Container>): World =>
@@ -258,7 +264,7 @@ export const withContainer = (world: World, address: string, service: string, ch
 /** The node with this `address/service` does not answer. */
 export const silent = (world: World, key: string): World => ({
   ...world,
-  answers: { ...world.answers, [key]: known(false) },
+  answers: { ...world.answers, [key]: knownValue(false) },
 });
 
 /** A container that is there and does not run, and its node's silence. */
@@ -269,7 +275,7 @@ export function stopped(world: World, address: string, service: string): World {
   const fe = service === 'starrocks-fe';
   return {
     ...still,
-    cluster: known({
+    cluster: knownValue({
       ...rows,
       leader: fe && rows.leader === address ? null : rows.leader,
       frontends: rows.frontends.map(row => (fe && row.host === address ? { ...row, alive: false } : row)),
@@ -288,7 +294,7 @@ export function heardAt(world: World, time: string, late: Readonly<Record<string
   });
   const frontends = rows.frontends.map(row => heard(row, 'starrocks-fe'));
   const backends = rows.backends.map(row => heard(row, 'starrocks-be'));
-  return { ...world, cluster: known({ ...rows, frontends, backends }) };
+  return { ...world, cluster: knownValue({ ...rows, frontends, backends }) };
 }
 
 /** Somebody dropped an FE and added it again: its row has a new name, and its metadata has the old one. */

@@ -4,10 +4,10 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates, provePlan } from '#deploy/planner/prove/prove.ts';
 import { newBackendRow, newFrontendRow } from '#deploy/planner/world/build-world.ts';
-import { SQL_ENTRIES_BY_ACTION } from '#deploy/planner/world/by-sql/table.ts';
+import { SQL_RECONCILERS_BY_ACTION } from '#deploy/planner/world/by-sql/table.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
-import { IPV4_MAPPED_PREFIX, unknown, type World } from '#deploy/planner/world/world.ts';
+import { IPV4_MAPPED_PREFIX, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,
@@ -91,7 +91,7 @@ describe('a plan', () => {
       fe: { ...machine.fe, meta: 'empty', cluster_id: null },
     }));
     const steps = plannedSteps(alone, emptyWorld(alone));
-    const met = { world: { ...lost, cluster: unknown('no FE answers') }, away: {} };
+    const met = { world: { ...lost, cluster: unknownWithReason('no FE answers') }, away: {} };
     expect(
       invariantViolations(
         alone,
@@ -142,7 +142,7 @@ describe('the proof follows a plan to its last wave', () => {
   });
 
   it('or refuses it, if it sees no effect of a step', () => {
-    const blind = vi.spyOn(SQL_ENTRIES_BY_ACTION.volume, 'after').mockImplementation(same => same);
+    const blind = vi.spyOn(SQL_RECONCILERS_BY_ACTION.volume, 'after').mockImplementation(same => same);
     onTestFinished(() => blind.mockRestore());
     expect(provePlan(lake('b'), otherVolume, everything, { waves: [] }).problem).toMatchObject({
       code: 'E_PLAN_UNSAFE',

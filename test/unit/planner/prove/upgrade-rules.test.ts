@@ -6,7 +6,7 @@ import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { timedOutAnswer } from '#deploy/planner/world/liveness.ts';
-import { afterOperation } from '#deploy/planner/world/operation.ts';
+import { worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -78,7 +78,7 @@ describe('the checker finds nothing wrong', () => {
         const wrong = invariantViolations(newer, { world: at, away: {}, unhealthy_before: 2 }, decision.steps);
         if (wrong.length > 0) return wrong;
         for (const operation of decision.steps.flatMap(step => step.operations))
-          at = afterOperation(operation, newer, at);
+          at = worldAfterOperation(operation, newer, at);
       }
       return [];
     });

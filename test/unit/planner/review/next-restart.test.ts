@@ -1,14 +1,14 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { CONTAINER_CHANGES, type ContainerChange } from '#compiler/emit/kept-digests.ts';
-import { type BaseAndHead, reviewChange } from '#deploy/planner/review/review.ts';
+import { CONTAINER_CHANGES, type ReleaseChangeNeedingNewContainer } from '#compiler/emit/kept-digests.ts';
+import { type BaseAndHeadConfigs, reviewChange } from '#deploy/planner/review/review.ts';
 import { sides, three, yaml } from './sides.ts';
 
-const changes = CONTAINER_CHANGES as ContainerChange[];
+const changes = CONTAINER_CHANGES as ReleaseChangeNeedingNewContainer[];
 const real = [...CONTAINER_CHANGES];
 afterEach(() => void changes.splice(0, changes.length, ...real));
 
 /** An update of the program, from a release that knew no change but `knew`. */
-function updated(knew: string, ...added: readonly ContainerChange[]): BaseAndHead {
+function updated(knew: string, ...added: readonly ReleaseChangeNeedingNewContainer[]): BaseAndHeadConfigs {
   const before = sides(null, yaml(three));
   const older = [...before.headFiles].map(([path, text]): [string, string] => [
     path,

@@ -1,6 +1,6 @@
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { BaseAndHead } from '#deploy/planner/review/review.ts';
+import type { BaseAndHeadConfigs } from '#deploy/planner/review/review.ts';
 
 interface Side {
   readonly json: ClusterJson;
@@ -17,7 +17,7 @@ export function side(text: string, before: Side | null = null): Side {
 }
 
 /** From one cluster.yaml to another, as a pull request does. */
-export function sides(base: string | null, head: string): BaseAndHead {
+export function sides(base: string | null, head: string): BaseAndHeadConfigs {
   const before = base === null ? null : side(base);
   const after = side(head, before);
   return {

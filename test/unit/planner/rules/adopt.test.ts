@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import { type HandMadeContainer, unknown, type World } from '#deploy/planner/world/world.ts';
+import { type HandMadeContainer, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, stopped, withMachine, withRows } from '../plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);
@@ -99,7 +99,7 @@ describe('adopt', () => {
 
   it('takes over nothing while a machine is not reached, and names it', () => {
     const world = byHand();
-    const away = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknown('no route to host') } };
+    const away = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no route to host') } };
     const { waves, problems } = makePlan(desired, away, adopt);
     expect([waves, problems.map(problem => [problem.code, problem.host])]).toEqual([[], [['E_ADOPT', '10.0.0.3']]]);
     const resting = {
@@ -121,7 +121,7 @@ describe('adopt', () => {
   });
 
   it('takes over nothing while no FE answers', () => {
-    const { waves, problems } = makePlan(desired, { ...byHand(), cluster: unknown('no FE answers') }, adopt);
+    const { waves, problems } = makePlan(desired, { ...byHand(), cluster: unknownWithReason('no FE answers') }, adopt);
     expect([waves, problems.length > 0]).toEqual([[], true]);
   });
 });

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { waveImpacts } from '#deploy/planner/plan/impact.ts';
+import { availabilityImpactPerWave } from '#deploy/planner/plan/impact.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
-import { buildView, initialRunMemory, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { afterOperations, type Operation } from '#deploy/planner/world/operation.ts';
+import { buildView, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import { type Operation, worldAfterOperations } from '#deploy/planner/world/operation.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import type { StepRecord } from '#deploy/run/contract.ts';
 import { withoutBlacklistRemovalSteps } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
@@ -62,9 +62,9 @@ const entriesOf = ({ blacklists = {} }: World) =>
   Object.entries(blacklists).flatMap(([fe, list]) => (list.known ? list.value.map(({ id }) => `${fe} ${id}`) : []));
 const asking = (intent: RunRequest['intent']): RunRequest => ({ ...everything, intent });
 const decision = (desired: ClusterJson, world: World) =>
-  decideNext(buildView({ desired, world, request: everything, memory: initialRunMemory(world) }));
+  decideNext(buildView({ desired, world, request: everything, memory: initialRunProgress(world) }));
 const clientsOf = (desired: ClusterJson, world: World) =>
-  waveImpacts(desired, makePlan(desired, world, everything)).flatMap(({ clients }) => clients);
+  availabilityImpactPerWave(desired, makePlan(desired, world, everything)).flatMap(({ clients }) => clients);
 
 const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
 const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
@@ -97,8 +97,8 @@ describe('before a planned stop, a BE', () => {
   });
 
   it.each<[string, Partial<World>, string]>([
-    ['a table has fewer than three replicas', { low_replica_tables: known(['shop.notes']) }, 'shop.notes'],
-    ['the replicas of the tables are unknown', { low_replica_tables: unknown('too slow') }, 'too slow'],
+    ['a table has fewer than three replicas', { low_replica_tables: knownValue(['shop.notes']) }, 'shop.notes'],
+    ['the replicas of the tables are unknown', { low_replica_tables: unknownWithReason('too slow') }, 'too slow'],
     ['the user lacks the privilege', { blacklist_denied: true, blacklists: {} }, 'GRANT BLACKLIST ON SYSTEM'],
   ])('stays in if %s, and the plan says so', (_why, facts, named) => {
     const world = { ...due, ...facts };
@@ -128,8 +128,8 @@ describe('an entry that a killed run has left', () => {
 
   it('makes the next run wait for the replicas that have missed writes meanwhile', () => {
     const world = withUnhealthy(leftOut(due, three), 7);
-    const memory = initialRunMemory(world);
-    const back = afterOperations(plannedSteps(changed, world)[0]?.operations ?? [], changed, world, memory);
+    const memory = initialRunProgress(world);
+    const back = worldAfterOperations(plannedSteps(changed, world)[0]?.operations ?? [], changed, world, memory);
     expect(decideNext(buildView({ desired: changed, world: back, request: everything, memory }))).toMatchObject({
       kind: 'wait',
       tablets_left: 7,
@@ -145,8 +145,8 @@ describe('an entry that a killed run has left', () => {
 
   it('counts, and stays noted, on an FE that serves clients and cannot be asked', () => {
     const world = leftOut(due, three);
-    const answers = { ...world.answers, [`${two}/starrocks-fe`]: unknown('no SSH') };
-    const unseen = { ...world, answers, hosts: { ...world.hosts, [two]: unknown('no SSH') } };
+    const answers = { ...world.answers, [`${two}/starrocks-fe`]: unknownWithReason('no SSH') };
+    const unseen = { ...world, answers, hosts: { ...world.hosts, [two]: unknownWithReason('no SSH') } };
     const { end, waiting } = makePlan(changed, unseen, { ...everything, hosts: new Set([one, three]) });
     expect(machineOf(end, three).be['starrocks-be']?.blacklisted_on).toEqual([two]);
     expect(waiting.map(({ code, host }) => `${code} ${host}`)).toContain(`E_GATE ${one}`);
@@ -215,7 +215,7 @@ describe('a run waits', () => {
   });
 
   it('for an FE that has not shown its list', () => {
-    const world = { ...first, blacklists: { ...first.blacklists, [two]: unknown('no answer within 20 s') } };
+    const world = { ...first, blacklists: { ...first.blacklists, [two]: unknownWithReason('no answer within 20 s') } };
     expect(decision(changed, world).kind).toBe('wait');
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
-import { type HighReplicaTable, unknown, type World } from '#deploy/planner/world/world.ts';
+import { type TableWithTooManyReplicas, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
   cluster,
@@ -35,7 +35,7 @@ describe('a BE whose storage is gone', () => {
 
   const cutOff = (world: World): World => ({
     ...world,
-    hosts: { ...world.hosts, '10.0.0.3': unknown('cut off') },
+    hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') },
   });
 
   it('waits for another one that is down, which is started first', () => {
@@ -90,26 +90,26 @@ describe('a BE that leaves', () => {
     });
     // With two BEs away, nobody can take its tablets.
     const stuck = stopped(draining, '10.0.0.3', 'starrocks-be');
-    const without = { ...stuck, hosts: { ...stuck.hosts, '10.0.0.3': unknown('cut off') } };
+    const without = { ...stuck, hosts: { ...stuck.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     const { waves, problems, open } = simulateRun(three, without, everything);
     expect([waves, problems, open]).toEqual([[], [], true]);
   });
 
   it('stays when too few others are up for every replica', () => {
     const world = stopped(becomes(three, four), '10.0.0.3', 'starrocks-be');
-    const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknown('cut off') } };
+    const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     expect(makePlan(three, cut, everything).waiting.map(one => one.code)).toEqual(['E_GATE']);
   });
 
   describe('stays while a table has more replicas than BEs would stay', () => {
     const two = cluster([{}, {}, { be: 0 }], { default_replication_num: 2 });
-    const keptBy = (...wide_tables: readonly HighReplicaTable[]) =>
+    const keptBy = (...wide_tables: readonly TableWithTooManyReplicas[]) =>
       makePlan(
         two,
         withRows(becomes(two, cluster([{}, {}, {}])), rows => ({ ...rows, wide_tables })),
         everything,
       ).waiting;
-    const orders: HighReplicaTable = { database: 'sales', table: 'orders', replicas: 3, kind: 'whole' };
+    const orders: TableWithTooManyReplicas = { database: 'sales', table: 'orders', replicas: 3, kind: 'whole' };
 
     it('and the plan says which statement lowers them', () => {
       expect(keptBy()).toEqual([]);
@@ -149,7 +149,7 @@ describe('a BE that leaves', () => {
   it('stays when cluster.yaml names it again', () => {
     const draining = withBackends(deployed(four), '10.0.0.4', { system_decommissioned: true });
     expect(story(four, draining)).toEqual([['cancel the drain of starrocks-be on 10.0.0.4']]);
-    const cut = { ...draining, hosts: { ...draining.hosts, '10.0.0.4': unknown('cut off') } };
+    const cut = { ...draining, hosts: { ...draining.hosts, '10.0.0.4': unknownWithReason('cut off') } };
     expect(story(four, cut)).toEqual([]);
     expect(simulateRun(four, draining, everything).end.hosts['10.0.0.4']).toMatchObject({
       value: { be: { 'starrocks-be': expect.not.objectContaining({ drain: expect.anything() }) } },
@@ -166,7 +166,7 @@ describe('a BE that leaves', () => {
     it('restarts before it takes tablets again, though another one is away', () => {
       const desired = changed(3);
       const down = stopped(uploaded(desired, meets(desired, deployed(four))), '10.0.0.3', 'starrocks-be');
-      const cut = { ...down, hosts: { ...down.hosts, '10.0.0.3': unknown('cut off') } };
+      const cut = { ...down, hosts: { ...down.hosts, '10.0.0.3': unknownWithReason('cut off') } };
       expect(story(desired, drained(cut))).toEqual(expected);
     });
 
@@ -178,7 +178,7 @@ describe('a BE that leaves', () => {
 
   it('of a machine that is gone is removed by SQL alone', () => {
     const world = becomes(three, four);
-    const gone = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknown('cut off') } };
+    const gone = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') } };
     const { waves } = simulateRun(three, gone, everything);
     expect(waves.flatMap(wave => wave.steps).map(step => step.operations.map(one => one.kind))).toEqual([
       ['sql'],
@@ -190,7 +190,7 @@ describe('a BE that leaves', () => {
     const other = cluster([{ be_conf: 'x' }, {}, {}]);
     const world = withTablets(becomes(other, four), '10.0.0.4', 12);
     const answers = Object.entries(world.answers).filter(([key]) => !key.startsWith('10.0.0.4/'));
-    const hosts = { ...world.hosts, '10.0.0.4': unknown('cut off') };
+    const hosts = { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') };
     const gone = { ...world, hosts, answers: Object.fromEntries(answers) };
     expect(story(other, gone).slice(1)).toEqual([
       ['drain starrocks-be on 10.0.0.4'],
@@ -206,7 +206,7 @@ describe('a BE that leaves', () => {
     ];
     const world = withTablets(becomes(one, two), '10.0.0.2', 12);
     const answers = Object.entries(world.answers).filter(([key]) => !key.startsWith('10.0.0.2/'));
-    const hosts = { ...world.hosts, '10.0.0.2': unknown('cut off') };
+    const hosts = { ...world.hosts, '10.0.0.2': unknownWithReason('cut off') };
     const { waiting } = makePlan(one, { ...world, hosts, answers: Object.fromEntries(answers) }, everything);
     expect(waiting.map(({ code }) => code)).toEqual(['E_OUTAGE']);
     const allowed = { ...one, allow_outage: true };
@@ -287,7 +287,7 @@ describe('an FE that leaves', () => {
 
   it('stays when the others would be no majority', () => {
     const world = stopped(becomes(three, cluster([{}, {}, {}, { be: 0 }])), '10.0.0.3', 'starrocks-fe');
-    const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknown('cut off') } };
+    const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     const { waves, waiting } = makePlan(three, cut, everything);
     expect([waves, waiting.map(one => one.code)]).toEqual([[], ['E_GATE']]);
   });
@@ -297,7 +297,7 @@ describe('an FE that leaves', () => {
     const four = cluster([{ fe_conf: 'x' }, {}, {}, {}]);
     const world = becomes(four, five);
     const answers = Object.entries(world.answers).filter(([key]) => !key.startsWith('10.0.0.3/'));
-    const hosts = { ...world.hosts, '10.0.0.3': unknown('cut off') };
+    const hosts = { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') };
     expect(story(four, { ...world, hosts, answers: Object.fromEntries(answers) }).slice(1, 4)).toEqual([
       ['restart starrocks-fe on 10.0.0.1'],
       ['stop starrocks-fe on 10.0.0.5'],
@@ -310,8 +310,8 @@ describe('an FE that leaves', () => {
     const two = becomes(alone, cluster([{}, {}, { fe: null }]));
     const cut = {
       ...two,
-      hosts: { ...two.hosts, '10.0.0.1': unknown('cut off') },
-      answers: { ...two.answers, '10.0.0.1/starrocks-fe': unknown('cut off') },
+      hosts: { ...two.hosts, '10.0.0.1': unknownWithReason('cut off') },
+      answers: { ...two.answers, '10.0.0.1/starrocks-fe': unknownWithReason('cut off') },
     };
     const { waves, waiting } = makePlan(alone, cut, everything);
     expect([waves, waiting.map(one => one.code)]).toEqual([[], ['E_GATE']]);
@@ -330,7 +330,7 @@ describe('an FE that leaves', () => {
 
   it('whose machine is gone is dropped once the leader has not heard of it', () => {
     const world = becomes(three, cluster([{}, {}, {}, { be: 0 }]));
-    const cut = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknown('cut off') } };
+    const cut = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') } };
     expect(makePlan(three, cut, everything).waiting.map(one => one.code)).toEqual(['E_UNREACHABLE']);
     const silent = withRows(cut, rows => ({
       ...rows,
@@ -342,7 +342,7 @@ describe('an FE that leaves', () => {
   it('says which machine nobody reaches, where that forbids another one to leave', () => {
     const two = cluster([{}, {}, { fe: null }]);
     const world = becomes(two, cluster([{}, {}, { fe: null }, { be: 0 }, { be: 0 }]));
-    const lost = unknown('cut off');
+    const lost = unknownWithReason('cut off');
     const cut = {
       ...world,
       hosts: { ...world.hosts, '10.0.0.5': lost },
@@ -423,8 +423,8 @@ describe('followers that have lost their metadata', () => {
       fe: { ...machine.fe, state: { ...machine.fe.state, joining: true } },
     }));
     expect(story(three, cutOff)).toEqual([['move the metadata on 10.0.0.3 aside'], ['join starrocks-fe on 10.0.0.3']]);
-    const away = { ...cutOff, hosts: { ...cutOff.hosts, '10.0.0.1': unknown('it is in maintenance') } };
-    const world = { ...away, answers: { ...away.answers, '10.0.0.1/starrocks-fe': unknown('not asked') } };
+    const away = { ...cutOff, hosts: { ...cutOff.hosts, '10.0.0.1': unknownWithReason('it is in maintenance') } };
+    const world = { ...away, answers: { ...away.answers, '10.0.0.1/starrocks-fe': unknownWithReason('not asked') } };
     const { waves, problems } = makePlan(three, world, everything);
     expect([waves, problems.map(one => one.code)]).toEqual([[], ['E_MAJORITY_LOST']]);
     expect(problems[0]?.message).toContain('has metadata of an interrupted join and cannot join again: 1 of 3');
@@ -432,7 +432,7 @@ describe('followers that have lost their metadata', () => {
 
   it('are not replaced by a new cluster when nobody leads', () => {
     const two = wiped(wiped(deployed(three), '10.0.0.2'), '10.0.0.3');
-    const world = { ...two, cluster: unknown('no leader') };
+    const world = { ...two, cluster: unknownWithReason('no leader') };
     const { waves, problems } = makePlan(three, world, everything);
     expect([waves, problems.map(one => [one.code, one.hint.includes('bdbje_reset_election_group')])]).toEqual([
       [],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { approvalOf, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
+import { approvalForPlan, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
@@ -7,7 +7,7 @@ import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { FULL_DEPLOY, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { settingsToChange } from '#deploy/remote/repository/settings-to-change.ts';
+import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-to-change.ts';
 import { plannedSteps, withContainer } from '../plan/worlds.ts';
 import { Compiled } from '../world/compiled.ts';
 
@@ -16,7 +16,7 @@ const [before, after] = [slow(5001), slow(3000)];
 const { cluster } = after.desired;
 const meets = (to: Compiled, from = before): World => {
   const world = to.runningAs(from);
-  return { ...world, ...settingsToChange(to.desired, world) };
+  return { ...world, ...diffSettingsAgainstMachines(to.desired, world) };
 };
 const steps = (world = meets(after), request: RunRequest = FULL_DEPLOY): Step[] =>
   plannedSteps(cluster, world, request);
@@ -82,7 +82,7 @@ describe('settings that StarRocks takes live', () => {
       (at, host) => withContainer(at, host, 'starrocks-fe', { changing: ['qe_slow_log_ms'] }),
       before.runningAs(before),
     );
-    const back = { ...world, ...settingsToChange(before.desired, world) };
+    const back = { ...world, ...diffSettingsAgainstMachines(before.desired, world) };
     const plan = makePlan(before.desired.cluster, back, FULL_DEPLOY);
     expect(told(plan.waves.flatMap(wave => wave.steps))).toEqual(
       hosts.map(host => `set ${host}: qe_slow_log_ms = 5001 again`),
@@ -114,8 +114,8 @@ describe('settings that StarRocks takes live', () => {
     const live = makePlan(cluster, meets(after), FULL_DEPLOY);
     const restarts = makePlan(cluster, { ...meets(after), live_changes: {} }, FULL_DEPLOY);
     const all = (plan: typeof live) => plan.waves.flatMap(wave => wave.steps);
-    expect(unapprovedSteps(approvalOf(cluster, restarts), cluster, all(live))).toEqual([]);
-    expect(unapprovedSteps(approvalOf(cluster, live), cluster, all(restarts)).length).toBe(3);
+    expect(unapprovedSteps(approvalForPlan(cluster, restarts), cluster, all(live))).toEqual([]);
+    expect(unapprovedSteps(approvalForPlan(cluster, live), cluster, all(restarts)).length).toBe(3);
   });
 
   it('are judged for themselves', () => {

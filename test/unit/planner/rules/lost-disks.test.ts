@@ -4,8 +4,8 @@ import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import { failuresAmong } from '#deploy/planner/world/step.ts';
-import { known, unknown, type World } from '#deploy/planner/world/world.ts';
+import { failuresAmongPostponedChanges } from '#deploy/planner/world/step.ts';
+import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,
@@ -122,7 +122,7 @@ describe.each([
 
   it('is refused while another BE is away for good', () => {
     const world = stopped(without(deployed(desired), '10.0.0.2'), '10.0.0.3', 'starrocks-be');
-    const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknown('cut off') } };
+    const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     expect(problemsOf(desired, cut)).toContainEqual([
       'E_DISK_LOST',
       '10.0.0.2',
@@ -134,7 +134,7 @@ describe.each([
 /** Nothing tells a running BE that its folders were emptied: it answers, and its row is alive. */
 function unnoticed(world: World, host: string, loss: Loss = {}): World {
   const emptied = withBackends(without(world, host, loss), host, { alive: true });
-  return { ...emptied, answers: { ...emptied.answers, [`${host}/starrocks-be`]: known(true) } };
+  return { ...emptied, answers: { ...emptied.answers, [`${host}/starrocks-be`]: knownValue(true) } };
 }
 
 describe('a BE that runs on after it has lost a disk', () => {
@@ -146,7 +146,7 @@ describe('a BE that runs on after it has lost a disk', () => {
   it.each([
     ['one disk', world],
     ['all disks', unnoticed(deployed(four), '10.0.0.2', ALL)],
-    ['one disk, while no FE leads', { ...world, cluster: unknown('no FE answers') }],
+    ['one disk, while no FE leads', { ...world, cluster: unknownWithReason('no FE answers') }],
   ])('is an error without %s', (_, met) => {
     expect(verifyCluster(four, null, met, new Set())).toContainEqual(
       expect.objectContaining({
@@ -158,11 +158,14 @@ describe('a BE that runs on after it has lost a disk', () => {
     );
   });
 
-  it.each([world, { ...world, cluster: unknown('no FE answers') }])('is diagnosed, also without a leader (%#)', met => {
-    expect(diagnoseCluster(four, met, new Map()).filter(({ node }) => node.endsWith('be'))).toMatchObject([
-      { node: '10.0.0.2/starrocks-be', code: 'D_DATA_LOST' },
-    ]);
-  });
+  it.each([world, { ...world, cluster: unknownWithReason('no FE answers') }])(
+    'is diagnosed, also without a leader (%#)',
+    met => {
+      expect(diagnoseCluster(four, met, new Map()).filter(({ node }) => node.endsWith('be'))).toMatchObject([
+        { node: '10.0.0.2/starrocks-be', code: 'D_DATA_LOST' },
+      ]);
+    },
+  );
 
   it.each([
     ['a new disk', { storage: 'partial', cluster_id: 'new', member: 'new' }],
@@ -196,7 +199,7 @@ describe('a BE that runs on after it has lost a disk', () => {
   ])('stops also in a run that then fails with %s', (code, loss) => {
     const { waves, problems, waiting } = makePlan(four, unnoticed(deployed(four), '10.0.0.2', loss), everything);
     expect(waves.map(({ title }) => title)).toEqual(['stop a BE that has lost data']);
-    expect([problems, failuresAmong(waiting).map(one => one.code)]).toEqual([[], [code]]);
+    expect([problems, failuresAmongPostponedChanges(waiting).map(one => one.code)]).toEqual([[], [code]]);
   });
 
   it('stops only after a BE that is down has started', () => {

@@ -4,7 +4,7 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { reviewChange } from '#deploy/planner/review/review.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { Container, World } from '#deploy/planner/world/world.ts';
-import { settingsToChange } from '#deploy/remote/repository/settings-to-change.ts';
+import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-to-change.ts';
 import { everything, withContainer } from '../plan/worlds.ts';
 import { sides, three, yaml } from '../review/sides.ts';
 import { Compiled } from '../world/compiled.ts';
@@ -29,7 +29,7 @@ function change(was: string, now: string, container: Partial<Container>) {
     'starrocks-fe',
     container,
   );
-  const world: World = { ...seen, ...settingsToChange(desired, seen) };
+  const world: World = { ...seen, ...diffSettingsAgainstMachines(desired, seen) };
   const plan = makePlan(desired.cluster, world, everything);
   expect(provePlan(desired.cluster, world, everything, plan).problem).toBeNull();
   return plan.waves

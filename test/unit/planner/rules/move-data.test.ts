@@ -7,7 +7,7 @@ import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import type { BackendRow, DataCopy, ObservedMachine, World } from '#deploy/planner/world/world.ts';
+import type { BackendRow, DataFolderCopy, ObservedMachine, World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,
@@ -38,7 +38,7 @@ const before = meets(
   })),
 );
 
-const copy = (state: DataCopy['state']): DataCopy => ({
+const copy = (state: DataFolderCopy['state']): DataFolderCopy => ({
   path: TO,
   from: FROM,
   aside: `${FROM}.moved`,

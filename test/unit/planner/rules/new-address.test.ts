@@ -4,9 +4,9 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { summarizeLivePlan } from '#deploy/planner/review/headline.ts';
-import { withDeclaredAddresses, withRegisteredAddress } from '#deploy/planner/world/host-names.ts';
+import { statementWithRegisteredAddress, withBackendAddressesFromConfig } from '#deploy/planner/world/host-names.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
-import { known, type ObservedMachine, unknown, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, type ObservedMachine, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,
@@ -44,8 +44,8 @@ function moved({ before = three, old = OLD, isAlive = false, machine = one => on
   const { [old]: answer, ...hosts } = world.hosts;
   if (answer?.known !== true) throw new Error('the machine answers');
   const texts = Object.fromEntries(services.map(name => [`${name}.env`, `HOST_IP=${old}\nFE_INDEX=0\n`]));
-  const now = known(machine({ ...answer.value, files: {}, texts }));
-  return { ...world, leaving, hosts: { ...hosts, [old]: unknown('no route to host'), [NEW]: now } };
+  const now = knownValue(machine({ ...answer.value, files: {}, texts }));
+  return { ...world, leaving, hosts: { ...hosts, [old]: unknownWithReason('no route to host'), [NEW]: now } };
 }
 
 const planOf = (world: World, wanted = desired) => makePlan(wanted, world, everything);
@@ -101,17 +101,17 @@ describe('a machine with a new address', () => {
   it('is recognised after a run that was killed between the two statements', () => {
     const halfway = withRows(moved(), rows => {
       const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row));
-      return withDeclaredAddresses({ ...rows, backends }, desired.hosts);
+      return withBackendAddressesFromConfig({ ...rows, backends }, desired.hosts);
     });
     const statement = { kind: 'moveBackend', host: NEW, port: 9050, to: NEW } as const;
     expect(statements(halfway)[0]).toEqual(statement);
-    expect(withRegisteredAddress(statement, rowsOf(halfway)).host).toBe(`::ffff:${NEW}`);
+    expect(statementWithRegisteredAddress(statement, rowsOf(halfway)).host).toBe(`::ffff:${NEW}`);
   });
 
   it('is taken once somebody has told StarRocks its name', () => {
     const told = withRows(moved(), rows => {
       const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: 'be2.example' } : row));
-      return withDeclaredAddresses({ ...rows, backends, names: { 'be2.example': NEW } }, desired.hosts);
+      return withBackendAddressesFromConfig({ ...rows, backends, names: { 'be2.example': NEW } }, desired.hosts);
     });
     expect(planOf(told).problems).toEqual([]);
     expect(statements(told).map(({ kind }) => kind)).toEqual(['addFollower', 'dropFollower']);
@@ -136,9 +136,13 @@ describe('a new address is refused', () => {
       const texts = Object.fromEntries(
         nodeServicesOf(host).map(({ name }) => [`${name}.env`, `HOST_IP=${host.address}\n`]),
       );
-      return [host.address.replace('10.0.0.', 'fd00::'), known({ ...answer.value, files: {}, texts })] as const;
+      return [host.address.replace('10.0.0.', 'fd00::'), knownValue({ ...answer.value, files: {}, texts })] as const;
     });
-    const world = { ...before, hosts: Object.fromEntries(hosts), ...(!leads && { cluster: unknown('no FE answers') }) };
+    const world = {
+      ...before,
+      hosts: Object.fromEntries(hosts),
+      ...(!leads && { cluster: unknownWithReason('no FE answers') }),
+    };
     const { waves, problems } = planOf(world, JSON.parse(JSON.stringify(three).replaceAll('10.0.0.', 'fd00::')));
     expect(waves).toEqual([]);
     expect(problems.map(one => one.code)).toContain(code);
@@ -157,7 +161,7 @@ describe('a new address is refused', () => {
 
   it('if a killed run had told it, and cluster.yaml has the old one again', () => {
     const before = moved();
-    const { [NEW]: machine = unknown(''), ...hosts } = before.hosts;
+    const { [NEW]: machine = unknownWithReason(''), ...hosts } = before.hosts;
     const back = withRows({ ...before, leaving: [], hosts: { ...hosts, [OLD]: machine } }, rows => ({
       ...rows,
       backends: rows.backends.map(row => (row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row)),
@@ -168,7 +172,7 @@ describe('a new address is refused', () => {
   it('without a leader that could learn it', () => {
     const one = cluster([{}], { default_replication_num: 1 });
     const wanted = readdressed(one, '10.0.0.1');
-    const world = { ...moved({ before: one, old: '10.0.0.1' }), cluster: unknown('no FE answers') };
+    const world = { ...moved({ before: one, old: '10.0.0.1' }), cluster: unknownWithReason('no FE answers') };
     expect(refused(world, wanted)).toEqual([0, `E_ADDRESS_MOVED ${NEW}`]);
     expect(hintOf(world, wanted)).toContain('Give the machine its address 10.0.0.1 back');
     expect(hintOf(world, wanted)).toMatch(/bdbje_reset_election_group.*npm run restore/);
@@ -182,7 +186,10 @@ it('the only FE starts at its new address once a person has recovered its metada
     old: '10.0.0.1',
     machine: machine => ({ ...machine, fe: { ...machine.fe, name: `${NEW}_9010_1798268720626` } }),
   });
-  const { waves, problems } = planOf({ ...recovered, cluster: unknown('no FE answers') }, readdressed(one, '10.0.0.1'));
+  const { waves, problems } = planOf(
+    { ...recovered, cluster: unknownWithReason('no FE answers') },
+    readdressed(one, '10.0.0.1'),
+  );
   expect([problems, waves[0]?.title]).toEqual([[], 'start all followers together, because no leader answers']);
 });
 
@@ -195,7 +202,7 @@ it('the plan for a new address does not say that the old one leaves', () => {
 
 it('after a full stop, the other followers start first, and then the FE with a new address joins', () => {
   const dark = ['10.0.0.1', '10.0.0.3'].reduce((at, host) => stopped(at, host, 'starrocks-fe'), moved());
-  const [first] = planOf({ ...dark, cluster: unknown('no FE answers') }).waves.filter(({ title }) =>
+  const [first] = planOf({ ...dark, cluster: unknownWithReason('no FE answers') }).waves.filter(({ title }) =>
     title.startsWith('start all followers'),
   );
   expect(first?.steps.map(({ host }) => host)).toEqual(['10.0.0.1', '10.0.0.3']);

@@ -5,7 +5,7 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import { type BackendRow, unknown, type World } from '#deploy/planner/world/world.ts';
+import { type BackendRow, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,
@@ -218,7 +218,7 @@ describe('start', () => {
     for (const address of ['10.0.0.1', '10.0.0.2', '10.0.0.3']) {
       for (const service of ['starrocks-be', 'starrocks-fe']) world = stopped(world, address, service);
     }
-    const dark = { ...world, cluster: unknown('no FE answers') };
+    const dark = { ...world, cluster: unknownWithReason('no FE answers') };
     const changed = cluster(three.map(() => ({ be_conf: 'new' })));
     const plan = makePlan(changed, dark, request('start'));
     expect(plan.waves.map(wave => wave.steps.map(stepTitle))).toEqual([

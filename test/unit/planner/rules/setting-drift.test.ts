@@ -2,11 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
-import { manualSettingDeviations, unreadableSettingDeviations } from '#deploy/planner/verify/settings.ts';
+import { manuallyChangedSettingWarnings, unreadableSettingDeviations } from '#deploy/planner/verify/settings.ts';
 import { FULL_DEPLOY, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { findSettingDrift, type RunningSetting } from '#deploy/planner/world/setting-drift.ts';
-import { known, unknown, type World } from '#deploy/planner/world/world.ts';
-import { settingsToChange, wantedAndCurrentFileTexts } from '#deploy/remote/repository/settings-to-change.ts';
+import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import {
+  desiredAndDeployedFileReaders,
+  diffSettingsAgainstMachines,
+} from '#deploy/remote/repository/settings-to-change.ts';
 import { Compiled } from '../world/compiled.ts';
 
 const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];
@@ -22,18 +25,23 @@ const shows = (name: string, value: string, more: Partial<RunningSetting> = {}) 
 /** The world in which all nodes of one kind show these settings. */
 function meets(to: Compiled, settings: readonly RunningSetting[], { from = to, kind = 'fe' } = {}): World {
   const seen = to.runningAs(from);
-  const world = { ...seen, ...settingsToChange(to.desired, seen) };
-  const running = Object.fromEntries(hosts.map(host => [`${host}/starrocks-${kind}`, known(settings)]));
+  const world = { ...seen, ...diffSettingsAgainstMachines(to.desired, seen) };
+  const running = Object.fromEntries(hosts.map(host => [`${host}/starrocks-${kind}`, knownValue(settings)]));
   return {
     ...world,
-    setting_drift: findSettingDrift(to.desired.cluster, world, wantedAndCurrentFileTexts(to.desired, world), running),
+    setting_drift: findSettingDrift(
+      to.desired.cluster,
+      world,
+      desiredAndDeployedFileReaders(to.desired, world),
+      running,
+    ),
   };
 }
 
 const planOf = ({ desired }: Compiled, world: World) => makePlan(desired.cluster, world, FULL_DEPLOY);
 const told = (to: Compiled, world: World): string[] =>
   planOf(to, world).waves.flatMap(({ steps }) => steps.map(({ action, reason }) => `${action}: ${reason}`));
-const byHand = (to: Compiled, world: World) => manualSettingDeviations(readOnlyView(to.desired.cluster, world));
+const byHand = (to: Compiled, world: World) => manuallyChangedSettingWarnings(readOnlyView(to.desired.cluster, world));
 
 describe('a declared value that differs in the running nodes', () => {
   const world = meets(declared, [shows('max_running_txn_num_per_db', '5000')]);
@@ -118,7 +126,10 @@ it.each([
 });
 
 it('a run names the nodes whose running values it has not seen', () => {
-  const world = { ...meets(declared, []), setting_drift: { '192.168.1.11/starrocks-be': unknown('no FE answers') } };
+  const world = {
+    ...meets(declared, []),
+    setting_drift: { '192.168.1.11/starrocks-be': unknownWithReason('no FE answers') },
+  };
   expect(unreadableSettingDeviations(readOnlyView(declared.desired.cluster, world))).toMatchObject([
     { node: '192.168.1.11/starrocks-be', found: 'none, because no FE answers' },
   ]);

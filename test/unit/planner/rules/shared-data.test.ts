@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
-import { buildView, initialRunMemory } from '#deploy/planner/world/cluster-view.ts';
+import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
@@ -87,7 +87,7 @@ describe('a cluster on object storage', () => {
     const old = withImages(deployed(desired), 7, 5);
     const images = { before: { '10.0.0.1': [7, 5], '10.0.0.2': [7, 5], '10.0.0.3': [7, 5] } };
     const decided = (world: World, spared: string[] = []) => {
-      const memory = { ...initialRunMemory(old), images, spared };
+      const memory = { ...initialRunProgress(old), images, spared };
       return decideNext(buildView({ desired: newer, world: staged(newer, world), request: everything, memory }));
     };
     expect(decided(withImages(old, 7, 6))).toMatchObject({ kind: 'wait', reason: expect.stringContaining('metadata') });

@@ -5,13 +5,13 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import {
   buildView,
-  initialRunMemory,
-  type RunMemory,
+  initialRunProgress,
+  type RunProgress,
   type RunRequest,
   readOnlyView,
 } from '#deploy/planner/world/cluster-view.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
   cluster,
@@ -140,8 +140,8 @@ describe('the monitoring', () => {
   });
 });
 
-const nextStep = (desired: ClusterJson, world: World, memory: Partial<RunMemory> = {}) =>
-  decideNext({ ...readOnlyView(desired, world), memory: { ...initialRunMemory(world), ...memory } });
+const nextStep = (desired: ClusterJson, world: World, memory: Partial<RunProgress> = {}) =>
+  decideNext({ ...readOnlyView(desired, world), memory: { ...initialRunProgress(world), ...memory } });
 
 describe('the proxies of clients', () => {
   const proxied = (first = '', second = first) => cluster([{ proxy: first }, { proxy: second }, {}]);
@@ -158,7 +158,7 @@ describe('the proxies of clients', () => {
   it('are left alone while one that was replaced does not answer', () => {
     const half = withContainer(deployed(proxied()), '10.0.0.2', 'starrocks-haproxy', { digest: 'older' });
     expect(nextStep(proxied(), half)).toMatchObject({ kind: 'wave', title: 'replace the proxy of clients' });
-    const silent = { ...half, answers: { ...half.answers, '10.0.0.1/starrocks-haproxy': known(false) } };
+    const silent = { ...half, answers: { ...half.answers, '10.0.0.1/starrocks-haproxy': knownValue(false) } };
     const reason = 'the proxy of clients answers';
     expect(nextStep(proxied(), silent)).toMatchObject({ kind: 'wait', reason, hosts: ['10.0.0.1'] });
     expect(nextStep(proxied(), silent, { spared: [reason] }).kind).toBe('done');
@@ -183,7 +183,7 @@ describe('the proxies of clients', () => {
     const world = becomes(now, proxied());
     const done = { spared: ['the proxy of clients answers'] };
     expect(nextStep(now, world, done)).toMatchObject({ kind: 'wave' });
-    const silent = { ...world, answers: { ...world.answers, '10.0.0.1/starrocks-haproxy': known(false) } };
+    const silent = { ...world, answers: { ...world.answers, '10.0.0.1/starrocks-haproxy': knownValue(false) } };
     expect(nextStep(now, silent, done).kind).toBe('done');
   });
 });
@@ -195,7 +195,7 @@ describe('the address that moves', () => {
   const titles = (desired: ClusterJson, world: World) => plannedSteps(desired, world).map(stepTitle);
   const cannotTakeIt = (world: World): World => ({
     ...world,
-    answers: { ...world.answers, '10.0.0.5/starrocks-keepalived': known(false) },
+    answers: { ...world.answers, '10.0.0.5/starrocks-keepalived': knownValue(false) },
   });
 
   it('moves once: the machine that has it is changed last', () => {
@@ -253,7 +253,7 @@ describe('the address that moves', () => {
     const request: RunRequest = { hosts: new Set(['10.0.0.4', '10.0.0.5']), service: null, intent: 'reboot' };
     const due = withMachine(world, '10.0.0.4', machine => ({ ...machine, reboot: 'due' }));
     const back = withMachine(due, '10.0.0.5', machine => ({ ...machine, reboot: 'back' }));
-    const memory: RunMemory = { ...initialRunMemory(world), rebooting: ['10.0.0.4', '10.0.0.5'] };
+    const memory: RunProgress = { ...initialRunProgress(world), rebooting: ['10.0.0.4', '10.0.0.5'] };
     const decision = decideNext(buildView({ desired: usual, world: cannotTakeIt(back), request, memory }));
     expect(decision).toMatchObject({ kind: 'wait', reason: 'the proxy of clients answers', hosts: ['10.0.0.5'] });
   });

@@ -4,9 +4,9 @@ import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
-import { afterOperation, type Operation } from '#deploy/planner/world/operation.ts';
+import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
-import { known, type UpgradeSettings, unknown, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, type UpgradeSettings, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
   cluster,
@@ -85,7 +85,8 @@ function halfway(desired: typeof newer, world: World, until: (step: Step) => boo
   let at = world;
   for (const wave of simulateRun(desired, world, everything).waves) {
     if (wave.steps.some(step => step.action !== 'prepare' && step.action !== 'note' && until(step))) return at;
-    for (const operation of wave.steps.flatMap(step => step.operations)) at = afterOperation(operation, desired, at);
+    for (const operation of wave.steps.flatMap(step => step.operations))
+      at = worldAfterOperation(operation, desired, at);
     at = worldAfterHeartbeats(desired, at);
   }
   throw new Error('there is no such step');
@@ -171,7 +172,7 @@ describe('an upgrade', () => {
       halfway(newer, running, step => step.host === '10.0.0.2' && step.action === 'upgrade'),
       usual,
     );
-    const sick = { ...half, cluster: known({ ...rowsOf(half), unhealthy_tablets: 4 }) };
+    const sick = { ...half, cluster: knownValue({ ...rowsOf(half), unhealthy_tablets: 4 }) };
     const memory = { started: {}, unhealthy_before: 0, images };
     const repairing = { ...none, tablet_sched_max_scheduling_tablets: '2000' };
     expect(decideNext(buildView({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
@@ -184,7 +185,7 @@ describe('an upgrade', () => {
       kind: 'wait',
       reason: '10.0.0.2/starrocks-be may be restarted',
     });
-    const whole = { ...sick, cluster: known({ ...rowsOf(half), unhealthy_tablets: 0 }) };
+    const whole = { ...sick, cluster: knownValue({ ...rowsOf(half), unhealthy_tablets: 0 }) };
     expect(
       decideNext(buildView({ desired: newer, world: withSwitches(whole, repairing), request: everything, memory })),
     ).toMatchObject({
@@ -198,13 +199,13 @@ describe('an upgrade', () => {
       usual,
       2,
     );
-    const sick = { ...started, cluster: known({ ...rowsOf(started), unhealthy_tablets: 9 }) };
+    const sick = { ...started, cluster: knownValue({ ...rowsOf(started), unhealthy_tablets: 9 }) };
     // A run that begins now sees nine, and must not take them for what is usual.
     const memory = { started: {}, unhealthy_before: 9, images };
     expect(decideNext(buildView({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
       title: 'allow tablet repair',
     });
-    const whole = { ...sick, cluster: known({ ...rowsOf(started), unhealthy_tablets: 2 }) };
+    const whole = { ...sick, cluster: knownValue({ ...rowsOf(started), unhealthy_tablets: 2 }) };
     expect(decideNext(buildView({ desired: newer, world: whole, request: everything, memory }))).toMatchObject({
       steps: [{ action: 'upgrade', host: '10.0.0.2' }],
     });
@@ -236,7 +237,7 @@ describe('an upgrade', () => {
   });
 
   it('that was broken off waits for a leader before it brings the switches back, and forgets nothing meanwhile', () => {
-    const killed = { ...withSaved(running, usual), cluster: unknown('an election'), switches: {} };
+    const killed = { ...withSaved(running, usual), cluster: unknownWithReason('an election'), switches: {} };
     expect(rebalancing(killed)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
     expect(rebalancing({ ...killed, ...withSaved(running, usual), switches: {} })).toEqual({ kind: 'done' });
   });
@@ -287,7 +288,7 @@ describe('an upgrade', () => {
       (at, host) => stopped(stopped(at, `10.0.0.${host}`, 'starrocks-fe'), `10.0.0.${host}`, 'starrocks-be'),
       running,
     );
-    const world = { ...off, cluster: unknown('nobody leads') };
+    const world = { ...off, cluster: unknownWithReason('nobody leads') };
     const waves = simulateRun(newer, world, everything).waves;
     const start = waves.find(wave => wave.steps.some(step => step.action === 'start'));
     expect(start?.steps.flatMap(step => step.operations.map(one => one.kind))).toEqual([
@@ -299,21 +300,21 @@ describe('an upgrade', () => {
   });
 
   it('takes one FE that has just ended, and that Docker still calls healthy, for no moved port', () => {
-    const ended = { ...running, answers: { ...running.answers, '10.0.0.1/starrocks-fe': known(false) } };
+    const ended = { ...running, answers: { ...running.answers, '10.0.0.1/starrocks-fe': knownValue(false) } };
     expect(codes(newer, ended)).not.toContain('E_FE_PORT_MOVED');
-    const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, known(false)] as const);
-    const moved = { ...running, cluster: unknown('nobody answers'), answers: Object.fromEntries(silent) };
+    const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, knownValue(false)] as const);
+    const moved = { ...running, cluster: unknownWithReason('nobody answers'), answers: Object.fromEntries(silent) };
     expect(codes(newer, moved)).toContain('E_FE_PORT_MOVED');
   });
 
   it('takes FEs that have just lost their majority, and still listen on their ports, for no moved port', () => {
     const listeners = [{ port: 9030, owner: 'java (7)', service: 'starrocks-fe' }];
-    const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, known(false)] as const);
+    const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, knownValue(false)] as const);
     const led = [1, 2, 3].reduce(
       (world, at) => withMachine(world, `10.0.0.${at}`, machine => ({ ...machine, listeners })),
       running,
     );
-    const lost = { ...led, cluster: unknown('nobody leads'), answers: Object.fromEntries(silent) };
+    const lost = { ...led, cluster: unknownWithReason('nobody leads'), answers: Object.fromEntries(silent) };
     expect(codes(newer, lost)).not.toContain('E_FE_PORT_MOVED');
   });
 
@@ -465,7 +466,7 @@ describe('a revert of what never came up', () => {
     const world = deployed(three);
     const [, host] = newer.hosts;
     const wanted = [host?.fe, ...(host?.be ?? [])].find(one => one?.name === service);
-    const silent = { ...world, answers: { ...world.answers, [`10.0.0.2/${service}`]: known(false) } };
+    const silent = { ...world, answers: { ...world.answers, [`10.0.0.2/${service}`]: knownValue(false) } };
     return withContainer(silent, '10.0.0.2', service, {
       image: wanted?.image ?? '',
       digest: wanted?.digest ?? '',
@@ -508,7 +509,7 @@ describe('a change of the version is refused', () => {
   });
 
   it('while a machine cannot be looked at', () => {
-    const world = { ...running, hosts: { ...running.hosts, '10.0.0.3': unknown('cut off') } };
+    const world = { ...running, hosts: { ...running.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     expect(makePlan(newer, world, everything).problems).toMatchObject([
       {
         code: 'E_VERSION_AWAY',
@@ -523,9 +524,9 @@ describe('a change of the version is refused', () => {
     const four = cluster([{}, {}, {}, { fe: null }]);
     expect(codes(newer, becomes(newer, four))).toEqual(['E_VERSION_AND_MORE']);
     const leaves = becomes(newer, four);
-    const silent = { ...leaves, cluster: unknown('nobody leads') };
+    const silent = { ...leaves, cluster: unknownWithReason('nobody leads') };
     expect(codes(newer, silent)).toEqual(['E_VERSION_AND_MORE']);
-    const cut = { ...silent, hosts: { ...leaves.hosts, '10.0.0.4': unknown('cut off') } };
+    const cut = { ...silent, hosts: { ...leaves.hosts, '10.0.0.4': unknownWithReason('cut off') } };
     expect(codes(newer, cut)).toEqual(['E_VERSION_AND_MORE']);
     const turned = cluster([{}, {}, { fe: 'observer' }], { version: '3.4.10' });
     expect(codes(turned, meets(turned, deployed(three)))).toEqual(['E_VERSION_AND_MORE']);
@@ -540,7 +541,7 @@ describe('a change of the version is refused', () => {
     const rows = rowsOf(running);
     const mixed = {
       ...running,
-      cluster: known({
+      cluster: knownValue({
         ...rows,
         frontends: rows.frontends.map((row, at) => (at === 0 ? { ...row, version: '3.5.1' } : row)),
       }),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
-import { simulateDeployedBase } from '#deploy/planner/review/assumed-world.ts';
+import { simulateClusterAtBaseCommit } from '#deploy/planner/review/assumed-world.ts';
 import { reviewChange } from '#deploy/planner/review/review.ts';
 import { updateClusterRows } from '#deploy/planner/world/build-world.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
@@ -21,7 +21,9 @@ function headline(before: string, after: string): string {
 
 function reasons(lines: string, found: Record<string, GlobalVariable>, old_variables: World['old_variables'] = {}) {
   const { json } = declared(lines);
-  const world = updateClusterRows({ ...simulateDeployedBase(json, json), old_variables }, () => ({ variables: found }));
+  const world = updateClusterRows({ ...simulateClusterAtBaseCommit(json, json), old_variables }, () => ({
+    variables: found,
+  }));
   expect(exploreStates(json, world, FULL_DEPLOY, { faults: 1, limit: 10_000 }).story).toBeNull();
   return plannedSteps(json, world, FULL_DEPLOY).map(({ reason }) => reason);
 }
@@ -39,7 +41,7 @@ describe('global variables', () => {
 
   it('are in the plan that founds a cluster', () => {
     const { json } = declared('query_timeout: 600');
-    const { waves } = makePlan(json, simulateDeployedBase(null, json), FULL_DEPLOY);
+    const { waves } = makePlan(json, simulateClusterAtBaseCommit(null, json), FULL_DEPLOY);
     expect(waves.map(({ title }) => title)).toContain('set global variables');
   });
 

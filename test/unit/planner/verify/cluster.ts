@@ -1,5 +1,11 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { type BackendRow, type ClusterRows, type FrontendRow, known, type World } from '#deploy/planner/world/world.ts';
+import {
+  type BackendRow,
+  type ClusterStatusRows,
+  type FrontendRow,
+  knownValue,
+  type World,
+} from '#deploy/planner/world/world.ts';
 import { cluster } from '../plan/worlds.ts';
 
 const fePorts = { http_port: 8030, rpc_port: 9020, query_port: 9030, edit_log_port: 9010 };
@@ -92,7 +98,7 @@ export const beRow = (address: string, changes: Partial<BackendRow> = {}): Backe
   ...changes,
 });
 
-export const rows = (changes: Partial<ClusterRows> = {}): ClusterRows => ({
+export const rows = (changes: Partial<ClusterStatusRows> = {}): ClusterStatusRows => ({
   asked: one,
   leader: one,
   unhealthy_tablets: 0,
@@ -102,9 +108,9 @@ export const rows = (changes: Partial<ClusterRows> = {}): ClusterRows => ({
   ...changes,
 });
 
-export const world = (cluster: ClusterRows, changes: Partial<World> = {}): World => ({
+export const world = (cluster: ClusterStatusRows, changes: Partial<World> = {}): World => ({
   hosts: {},
-  cluster: known(cluster),
+  cluster: knownValue(cluster),
   leaving: [],
   answers: {},
   switches: {},

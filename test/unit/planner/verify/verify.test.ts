@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Deviation } from '#deploy/planner/verify/deviation.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import { known, type ObservedMachine, unknown } from '#deploy/planner/world/world.ts';
+import { knownValue, type ObservedMachine, unknownWithReason } from '#deploy/planner/world/world.ts';
 import { emptyMachine } from '../plan/worlds.ts';
 import { beRow, desired, feRow, host, one, rows, three, two, withFe, world } from './cluster.ts';
 
@@ -18,7 +18,7 @@ test('a cluster that is as declared has no finding', () => {
 });
 
 test('when no leader answers nothing else is judged', () => {
-  const after = { ...world(rows()), cluster: unknown('127.0.0.11: no answer within 20 s') };
+  const after = { ...world(rows()), cluster: unknownWithReason('127.0.0.11: no answer within 20 s') };
   expect(verifyCluster(desired(), null, after, nobody)).toEqual([
     {
       kind: 'unknown',
@@ -150,7 +150,7 @@ test('an FE where only a BE is declared is a stranger', () => {
 });
 
 const machine = (fe: string | null, be: string | null, clock_skew_ms = 0) =>
-  known({
+  knownValue({
     ...emptyMachine(),
     clock_skew_ms,
     fe: {
@@ -183,14 +183,14 @@ test('a container that runs another image than its label stands for', () => {
   ];
   const found = machine(null, null);
   if (!found.known) throw new Error(found.reason);
-  const hosts = { [address]: known({ ...found.value, containers } as unknown as ObservedMachine) };
+  const hosts = { [address]: knownValue({ ...found.value, containers } as unknown as ObservedMachine) };
   expect(brief(verifyCluster(wanted, null, world(rows(), { hosts }), nobody))).toEqual([
     ['wrong-image', `${address}/starrocks-fe`, 'mirror/fe:patched'],
   ]);
 });
 
 test('a change of the release that was broken off, with tablets not balanced as before', () => {
-  const noted = known({
+  const noted = knownValue({
     ...emptyMachine(),
     fe: {
       meta: 'whole',
@@ -230,7 +230,10 @@ test('two cluster ids among the rows', () => {
 });
 
 test('Alive true is not believed of a node that does not answer by itself', () => {
-  const answers = { [`${two}/starrocks-be`]: known(false), [`${three}/starrocks-fe`]: unknown('no way to it') };
+  const answers = {
+    [`${two}/starrocks-be`]: knownValue(false),
+    [`${three}/starrocks-fe`]: unknownWithReason('no way to it'),
+  };
   expect(verifyCluster(desired(), null, world(rows(), { answers }), nobody)).toMatchObject([
     { kind: 'silent', severity: 'error', node: `${two}/starrocks-be` },
     { kind: 'silent', severity: 'warning', node: `${three}/starrocks-fe`, found: 'no way to it' },
@@ -259,7 +262,7 @@ test('a node that a killed run had just restarted is no change, though the leade
   const backends = [beRow(one), beRow(two, { last_start_time: '2026-11-23 13:00:02' }), beRow(three)];
   const since = (started_at: string) => {
     const container = { service: 'starrocks-be', started_at };
-    const hosts = { [two]: known({ ...emptyMachine(), containers: [container] } as unknown as ObservedMachine) };
+    const hosts = { [two]: knownValue({ ...emptyMachine(), containers: [container] } as unknown as ObservedMachine) };
     return brief(verifyCluster(desired(), world(rows(), { hosts }), world(rows({ backends })), nobody));
   };
   expect(since('2026-11-23T13:00:00.123456789Z')).toEqual([]);
@@ -309,7 +312,7 @@ test('a stranger that vanished was somebody’s: its row is missed', () => {
 });
 
 test('without an earlier observation of the rows nothing is compared', () => {
-  const before = { ...world(rows()), cluster: unknown('no leader yet') };
+  const before = { ...world(rows()), cluster: unknownWithReason('no leader yet') };
   const after = rows({ backends: [beRow(one, { id: '9' }), beRow(two), beRow(three)] });
   expect(verifyCluster(desired(), before, world(after), nobody)).toEqual([]);
 });
@@ -323,11 +326,11 @@ test('every finding says what to do', () => {
 
 const withContainer = (
   state: 'exited' | 'running' | 'restarting',
-): Record<string, ReturnType<typeof known<ObservedMachine>>> => {
+): Record<string, ReturnType<typeof knownValue<ObservedMachine>>> => {
   const container = { service: 'starrocks-be', digest: 'd', image: 'starrocks:3.3.18', image_id: '', health: 'none' };
   const rest = { started_at: '', restarts: 0, mounts: {} };
   return {
-    [three]: known({
+    [three]: knownValue({
       ...emptyMachine(),
       containers: [{ ...container, ...rest, state }],
       fe: { state: {} },
@@ -359,15 +362,18 @@ test.each([
 ] as const)('a node that a reboot has stopped says so while the reboot is %s', (reboot, lock, found, hint) => {
   const dead = rows({ backends: [beRow(one), beRow(two), beRow(three, { alive: false })] });
   const [machine] = Object.values(withContainer('exited'));
-  const rebooted = { [three]: known({ ...(machine?.known && machine.value), reboot, lock } as ObservedMachine) };
+  const rebooted = { [three]: knownValue({ ...(machine?.known && machine.value), reboot, lock } as ObservedMachine) };
   expect(verifyCluster(desired(), null, world(dead, { hosts: rebooted }), nobody)).toMatchObject([
     { kind: 'dead', found: expect.stringMatching(found), hint: expect.stringMatching(hint) },
   ]);
 });
 
 test('a cluster that was stopped as a whole says which nodes somebody stopped', () => {
-  const answers = { [`${three}/starrocks-be`]: known(false), [`${three}/starrocks-fe`]: known(false) };
-  const after = { ...world(rows(), { hosts: withContainer('exited'), answers }), cluster: unknown('nobody answers') };
+  const answers = { [`${three}/starrocks-be`]: knownValue(false), [`${three}/starrocks-fe`]: knownValue(false) };
+  const after = {
+    ...world(rows(), { hosts: withContainer('exited'), answers }),
+    cluster: unknownWithReason('nobody answers'),
+  };
   expect(brief(verifyCluster(desired(), null, after, nobody))).toEqual([
     ['unknown', null, 'nobody answers'],
     ['silent', `${three}/starrocks-be`, 'none: it was stopped on purpose'],

@@ -1,6 +1,6 @@
 import { DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
-import { simulateDeployedBase } from '#deploy/planner/review/assumed-world.ts';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { simulateClusterAtBaseCommit } from '#deploy/planner/review/assumed-world.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import type { DesiredState } from '#deploy/remote/repository/desired-state.ts';
 import { side, three } from '../review/sides.ts';
 
@@ -27,13 +27,13 @@ export class Compiled {
 
   /** The world in which this deploy finds the machines as another one has left them. */
   runningAs(before: Compiled): World {
-    const world = simulateDeployedBase(before.desired.cluster, this.desired.cluster);
+    const world = simulateClusterAtBaseCommit(before.desired.cluster, this.desired.cluster);
     const hosts = this.desired.cluster.hosts.map(({ address, files }) => {
       const machine = world.hosts[address];
       if (machine?.known !== true) throw new Error(`${address} is not known`);
       const differ = files.filter(({ path, sha256 }) => machine.value.files[path] !== sha256);
       const texts = Object.fromEntries(differ.map(({ path }) => [path, before.text(address, path)]));
-      return [address, known({ ...machine.value, texts })] as const;
+      return [address, knownValue({ ...machine.value, texts })] as const;
     });
     return { ...world, hosts: Object.fromEntries(hosts) };
   }

@@ -5,7 +5,7 @@ import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { type SafetyGate, whyGateFails } from '#deploy/planner/world/gates.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, type HostSketch, heardAt, meets, uploaded } from '../plan/worlds.ts';
 
 const three: HostSketch[] = [{}, {}, {}];
@@ -60,7 +60,7 @@ describe('a node of which the leader hears nothing, though it is still called al
     if (row === undefined) throw new Error('no BE');
     const dead = { ...row, host: '10.0.0.9', alive: false, last_heartbeat: '2026-11-23 12:59:59' };
     const backends = [...world.cluster.value.backends, dead];
-    const clockSetBack = { ...world, cluster: known({ ...world.cluster.value, backends }) };
+    const clockSetBack = { ...world, cluster: knownValue({ ...world.cluster.value, backends }) };
     expect(gate({ kind: 'others-healthy', nodes: ['10.0.0.9/starrocks-be'] }, clockSetBack)).toBe(null);
   });
 

@@ -5,14 +5,16 @@ import { stateKey } from '#deploy/planner/prove/state-key.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { operationOutcomes } from '#deploy/planner/world/operation.ts';
-import { unknown, type World } from '#deploy/planner/world/world.ts';
+import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
 
 describe('what a cluster does by itself', () => {
   it('is not led by an observer, and observers are no majority', () => {
     const desired = cluster([{}, { fe: 'observer' }, { fe: 'observer' }]);
     const off = stopped(deployed(desired), '10.0.0.1', 'starrocks-fe');
-    expect(worldAfterHeartbeats(desired, { ...off, cluster: unknown('nobody leads') }).cluster.known).toBe(false);
+    expect(worldAfterHeartbeats(desired, { ...off, cluster: unknownWithReason('nobody leads') }).cluster.known).toBe(
+      false,
+    );
   });
 
   it('lets nodes that leave keep the release that they run', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { withDeclaredAddresses, withRegisteredAddress } from '#deploy/planner/world/host-names.ts';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { statementWithRegisteredAddress, withBackendAddressesFromConfig } from '#deploy/planner/world/host-names.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, rowsOf, withRows } from '../plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);
@@ -11,7 +11,7 @@ const healthy = deployed(desired);
 const called = (name: string, names: Readonly<Record<string, string>>): World =>
   withRows(healthy, rows => {
     const backends = rows.backends.map(row => (row.host === '10.0.0.2' ? { ...row, host: name } : row));
-    return withDeclaredAddresses({ ...rows, backends, names }, desired.hosts);
+    return withBackendAddressesFromConfig({ ...rows, backends, names }, desired.hosts);
   });
 
 describe('a BE that is registered by another name of its machine', () => {
@@ -25,8 +25,8 @@ describe('a BE that is registered by another name of its machine', () => {
 
   it('is spoken of to StarRocks as StarRocks knows it', () => {
     const drain = { kind: 'decommissionBackend', host: '10.0.0.2', port: 9050 } as const;
-    expect(withRegisteredAddress(drain, rowsOf(world))).toEqual({ ...drain, host: 'be2.example' });
-    expect(withRegisteredAddress({ ...drain, host: '10.0.0.1' }, rowsOf(world)).host).toBe('10.0.0.1');
+    expect(statementWithRegisteredAddress(drain, rowsOf(world))).toEqual({ ...drain, host: 'be2.example' });
+    expect(statementWithRegisteredAddress({ ...drain, host: '10.0.0.1' }, rowsOf(world)).host).toBe('10.0.0.1');
   });
 
   it('stays a stranger if its name leads elsewhere, or nowhere', () => {
@@ -41,7 +41,7 @@ describe('a BE that is registered by another name of its machine', () => {
     if (answer?.known !== true) throw new Error('the machine answers');
     const be = { 'starrocks-be': { storage: 'empty' as const, cluster_id: null, member: null } };
     const containers = answer.value.containers.filter(({ service }) => service !== 'starrocks-be');
-    const empty = { ...world, hosts: { ...world.hosts, '10.0.0.2': known({ ...answer.value, be, containers }) } };
+    const empty = { ...world, hosts: { ...world.hosts, '10.0.0.2': knownValue({ ...answer.value, be, containers }) } };
     const { waves, problems } = makePlan(desired, empty, everything);
     expect([waves, problems.map(({ code, host }) => [code, host])]).toEqual([[], [['E_RENAMED', '10.0.0.2']]]);
     expect(problems[0]?.hint).toContain('MODIFY BACKEND HOST "be2.example" TO "10.0.0.2"');

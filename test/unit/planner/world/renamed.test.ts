@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import type { ClusterRows, World } from '#deploy/planner/world/world.ts';
+import type { ClusterStatusRows, World } from '#deploy/planner/world/world.ts';
 import { nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
 import { cluster, deployed, everything, stopped, withRows } from '../plan/worlds.ts';
 
@@ -13,7 +13,7 @@ const called = (
   world: World,
   kind: 'frontends' | 'backends',
   names: Readonly<Record<string, string>>,
-  change: Partial<ClusterRows> = {},
+  change: Partial<ClusterStatusRows> = {},
 ): World =>
   withRows(world, rows => ({
     ...rows,

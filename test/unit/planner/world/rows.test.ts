@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { expectedMemberChanges } from '#deploy/planner/world/rows.ts';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
@@ -24,7 +24,7 @@ describe('the rows that a plan leads to', () => {
     const world = deployed(three);
     if (!world.cluster.known) throw new Error(world.cluster.reason);
     const frontends = world.cluster.value.frontends.map(row => ({ ...row, version: '3.3.18-0fee310' }));
-    const told = { ...world, cluster: known({ ...world.cluster.value, frontends }) };
+    const told = { ...world, cluster: knownValue({ ...world.cluster.value, frontends }) };
     const desired = cluster([{ fe_conf: 'x' }, { be_conf: 'x' }, {}]);
     expect(contract(desired, meets(desired, told))).toEqual({ changes: [], unchanged: 6 });
   });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { isEquivalentSetting } from '#deploy/diagnose/hand-made/conf-differences.ts';
-import { dataFoldersOfHandMadeContainer } from '#deploy/remote/machine/container-paths.ts';
+import { containerDataFoldersOnHost } from '#deploy/remote/machine/container-paths.ts';
 
 test.each<[string, 'fe' | 'be', Record<string, string>, Record<string, string>, (string | null)[]]>([
   ['the usual mount', 'fe', {}, { '/opt/starrocks/fe/meta': '/srv/meta' }, ['/srv/meta']],
@@ -14,7 +14,7 @@ test.each<[string, 'fe' | 'be', Record<string, string>, Record<string, string>, 
     ['/mnt/1', '/mnt/2'],
   ],
 ])('%s', (_name, kind, conf, mounts, wanted) => {
-  expect(dataFoldersOfHandMadeContainer(kind, new Map(Object.entries(conf)), mounts)).toEqual(wanted);
+  expect(containerDataFoldersOnHost(kind, new Map(Object.entries(conf)), mounts)).toEqual(wanted);
 });
 
 const fe = { kind: 'fe' as const, release: '4.1.8', address: '10.1.2.3', backends: 3 };

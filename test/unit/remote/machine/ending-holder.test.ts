@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { observeCommand, parseObservation } from '#deploy/remote/machine/observation.ts';
+import { parseObservedMachine, readMachineStateCommand } from '#deploy/remote/machine/observation.ts';
 import { cluster, Machine } from './machine.ts';
 
 let machine: Machine;
@@ -30,7 +30,12 @@ async function ownersWith(search: string): Promise<string[]> {
   machine.fakeCommand('find', `case $* in *socket:*) ${counted}; ${search} ;; *) ${REAL_FIND} ;; esac`);
   const { fe } = machine.host;
   const host = { ...machine.host, fe: fe && { ...fe, ports: { ...fe.ports, edit_log_port: port } } };
-  const { listeners } = parseObservation(host, cluster, await machine.exec(observeCommand(host)), Date.now());
+  const { listeners } = parseObservedMachine(
+    host,
+    cluster,
+    await machine.exec(readMachineStateCommand(host)),
+    Date.now(),
+  );
   return listeners.filter(one => one.port === port).map(({ owner }) => owner);
 }
 

@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { known } from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/world.ts';
 import type { SessionOperation } from '#deploy/remote/machine/requests.ts';
 import { type MachineSession, openMachineSession } from '#deploy/remote/machine/session.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
@@ -59,7 +59,7 @@ class Moving {
       repository: '',
       secrets: [],
       counters: newSshCounters(),
-      before: { docker: known({ engine: '28', compose: '2' }), images: {} },
+      before: { docker: knownValue({ engine: '28', compose: '2' }), images: {} },
     });
     this.sessions.push(session);
     expect(await session.lock()).toMatchObject({ locked: true });

@@ -7,9 +7,9 @@ import { DeployError, type Problem } from '#deploy/base/error.ts';
 import { type ObservedMachine, UPGRADE_SETTING_NAMES } from '#deploy/planner/world/world.ts';
 import {
   NO_CACHED_FACTS,
-  observeArguments,
-  observeCommand,
-  parseObservation,
+  observeScriptArguments,
+  parseObservedMachine,
+  readMachineStateCommand,
 } from '#deploy/remote/machine/observation.ts';
 import { cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from './machine.ts';
 
@@ -28,7 +28,7 @@ function machine(...given: ConstructorParameters<typeof Machine>): Machine {
 
 async function look(m: Machine, host: CompiledHost = m.host, before = ''): Promise<ObservedMachine> {
   const asked = Date.now();
-  return parseObservation(host, cluster, await m.exec(before + observeCommand(host)), asked);
+  return parseObservedMachine(host, cluster, await m.exec(before + readMachineStateCommand(host)), asked);
 }
 
 function problem(work: () => unknown): Problem {
@@ -389,7 +389,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
   it('looks for metadata where an FE would keep it, also on a machine without one', () => {
     const { host } = machine(shell);
     const asked = (more: Partial<typeof host>) =>
-      observeArguments({ ...host, fe: null, ...more }, NO_CACHED_FACTS).slice(2, 5);
+      observeScriptArguments({ ...host, fe: null, ...more }, NO_CACHED_FACTS).slice(2, 5);
     expect(asked({})).toEqual(['data/fe/meta', 'state/fe', 'data/fe/state'].map(path => `${host.deploy_dir}/${path}`));
     expect(asked({ fe_meta: '/data/meta' })).toEqual(['/data/meta', `${host.deploy_dir}/state/fe`, '/data/meta.state']);
   });
@@ -531,13 +531,13 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
 
   it('a machine without docker says so', async () => {
     const m = machine(shell);
-    const { stdout } = await m.exec(observeCommand(m.host));
+    const { stdout } = await m.exec(readMachineStateCommand(m.host));
     const facts = factsIn(stdout);
     const reason = 'docker is not installed';
     const changed = facts.replace('docker 13\n28.5.2\n2.40.0\n', `docker-error ${reason.length}\n${reason}\n`);
     expect(changed).not.toBe(facts);
     const without = `seen ${Buffer.from(changed).toString('base64')}\n`;
-    const world = parseObservation(m.host, cluster, { stdout: without, stderr: '', code: 0 }, 0);
+    const world = parseObservedMachine(m.host, cluster, { stdout: without, stderr: '', code: 0 }, 0);
     expect(world.docker).toEqual({ known: false, reason: 'docker is not installed' });
   });
 
@@ -563,9 +563,9 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
 
   it('takes only that for a wrong clock which a slow answer does not explain', async () => {
     const m = machine(shell);
-    const answer = await m.exec(observeCommand(m.host));
+    const answer = await m.exec(readMachineStateCommand(m.host));
     const skewOf = (seconds: number) =>
-      parseObservation(m.host, cluster, answer, Date.now() - seconds * 1000).clock_skew_ms;
+      parseObservedMachine(m.host, cluster, answer, Date.now() - seconds * 1000).clock_skew_ms;
     expect([skewOf(20), skewOf(3600)]).toEqual([0, 0]);
     expect(skewOf(-60)).toBeLessThan(-59_000);
     m.fakeCommand('date', `echo ${Math.floor(Date.now() / 1000) + 60}`);
@@ -582,8 +582,8 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
   it('that has a date of its own kind is not taken for one with a wrong clock', async () => {
     const m = machine(shell);
     m.fakeCommand('date', 'echo Thu Dec 17');
-    const answer = await m.exec(observeCommand(m.host));
-    const { code, message } = problem(() => parseObservation(m.host, cluster, answer, Date.now()));
+    const answer = await m.exec(readMachineStateCommand(m.host));
+    const { code, message } = problem(() => parseObservedMachine(m.host, cluster, answer, Date.now()));
     expect([code, message]).toEqual([
       'E_OBSERVE',
       '`date +%s` on 127.0.0.77 printed "Thu Dec 17" instead of the seconds since 1970.',
@@ -629,9 +629,9 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
       const folder = join(m.deploy, path);
       mkdirSync(folder, { recursive: true });
       chmodSync(folder, 0o000);
-      const answer = await m.exec(observeCommand(m.host));
+      const answer = await m.exec(readMachineStateCommand(m.host));
       chmodSync(folder, 0o755);
-      const refused = problem(() => parseObservation(m.host, cluster, answer, 0));
+      const refused = problem(() => parseObservedMachine(m.host, cluster, answer, 0));
       expect(refused).toMatchObject({ code: 'E_PERMISSION', host: '127.0.0.77' });
       expect(refused.message).toContain(join(m.deploy, path));
       expect(refused.hint).toContain('sudo: true');
@@ -647,16 +647,16 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/VERSION', 'clusterId=12345\n');
     m.fakeCommand('find', 'echo "find: unrecognized: -printf" >&2; exit 1');
-    const answer = await m.exec(observeCommand(m.host));
-    const { code, message } = problem(() => parseObservation(m.host, cluster, answer, Date.now()));
+    const answer = await m.exec(readMachineStateCommand(m.host));
+    const { code, message } = problem(() => parseObservedMachine(m.host, cluster, answer, Date.now()));
     expect([code, message]).toEqual(['E_TOOLS', expect.stringContaining('find of GNU findutils')]);
   });
 
   it('is not confused by what a login shell prints before', async () => {
     const m = machine(shell);
     const noise = 'Welcome!\nseen b2sK\nseen ZW5kIDAKCg==\nno newline at the end';
-    const answer = await m.exec(`printf '%s' '${noise}'; ${observeCommand(m.host)}`);
-    const world = parseObservation(m.host, cluster, answer, 0);
+    const answer = await m.exec(`printf '%s' '${noise}'; ${readMachineStateCommand(m.host)}`);
+    const world = parseObservedMachine(m.host, cluster, answer, 0);
     expect(world.memory).toBeGreaterThan(2 ** 28);
     expect(world.docker.known).toBe(true);
   });
@@ -673,11 +673,11 @@ describe('an answer', () => {
   const m = new Machine('dash');
   machines.push(m);
   const said = (stdout: string, stderr = '', code: number | null = 0) =>
-    problem(() => parseObservation(m.host, cluster, { stdout, stderr, code }, 0));
+    problem(() => parseObservedMachine(m.host, cluster, { stdout, stderr, code }, 0));
 
   it('that was cut is none', async () => {
     const whole = new Machine('dash');
-    const { stdout } = await whole.exec(observeCommand(whole.host));
+    const { stdout } = await whole.exec(readMachineStateCommand(whole.host));
     whole.remove();
     const end = stdout.lastIndexOf('\n');
     for (const length of [0, 10, Math.floor(stdout.length / 2), end - 4, end - 8]) {
@@ -687,7 +687,7 @@ describe('an answer', () => {
 
   it('in which one fact is not as long as it says is none', async () => {
     const whole = new Machine('dash');
-    const { stdout } = await whole.exec(observeCommand(whole.host));
+    const { stdout } = await whole.exec(readMachineStateCommand(whole.host));
     whole.remove();
     const facts = factsIn(stdout);
     for (const [what, instead] of [
@@ -724,7 +724,7 @@ describe('an answer', () => {
   });
 
   it('asks in one command that fits into one argument, under sudo where that is set', () => {
-    const sudo = observeCommand({ ...m.host, ssh: { ...m.host.ssh, sudo: true } });
+    const sudo = readMachineStateCommand({ ...m.host, ssh: { ...m.host.ssh, sudo: true } });
     expect(sudo.startsWith('sudo -n sh -c ')).toBe(true);
     // The kernel's MAX_ARG_STRLEN: the login shell gets all of it as one argument.
     expect(Buffer.byteLength(sudo)).toBeLessThan(128 * 1024);

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { machineOperations } from '#deploy/planner/world/machine-operations.ts';
-import { FULL_SESSION_SOURCE } from '#deploy/remote/machine/session.ts';
+import { SESSION_SCRIPT_WITH_ALL_OPERATIONS } from '#deploy/remote/machine/session.ts';
 import { usual } from './usual-commands.ts';
 
 const program = 'shellcheck';
@@ -19,7 +19,7 @@ it('are found', () => {
 });
 
 it('hold a function for each operation on a machine', () => {
-  const functions = [...FULL_SESSION_SOURCE.matchAll(/^do_(\w+)\(\)/gm)].map(([, name]) => name);
+  const functions = [...SESSION_SCRIPT_WITH_ALL_OPERATIONS.matchAll(/^do_(\w+)\(\)/gm)].map(([, name]) => name);
   // remote/starrocks/storage-check.ts carries this one out.
   const kinds = Object.keys(machineOperations).filter(kind => kind !== 'tryVolume');
   expect(functions.sort()).toEqual([...kinds, 'logs', 'record', 'writeBackups'].sort());
@@ -28,10 +28,10 @@ it('hold a function for each operation on a machine', () => {
 describe.skipIf(!installed && process.env['LAB'] !== 'required')(
   'the scripts of hosts and containers (by shellcheck)',
   () => {
-    const isPart = (file: string) => FULL_SESSION_SOURCE.includes(readFileSync(file, 'utf8'));
+    const isPart = (file: string) => SESSION_SCRIPT_WITH_ALL_OPERATIONS.includes(readFileSync(file, 'utf8'));
     it.each([
       ...onHosts.filter(file => !isPart(file)).map(file => ['dash', file, readFileSync(file)] as const),
-      ['dash', 'a whole session', Buffer.from(FULL_SESSION_SOURCE)] as const,
+      ['dash', 'a whole session', Buffer.from(SESSION_SCRIPT_WITH_ALL_OPERATIONS)] as const,
       ...inContainers.map(file => ['bash', file, readFileSync(file)] as const),
     ])('are sound %s: %s', (shell, _, input) => {
       const { stdout, status } = spawnSync(program, [`--shell=${shell}`, '-'], { encoding: 'utf8', input });

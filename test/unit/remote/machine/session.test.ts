@@ -18,10 +18,19 @@ import { Duplex, Transform } from 'node:stream';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { DeployError } from '#deploy/base/error.ts';
 import { shellQuote } from '#deploy/base/shell-text.ts';
-import { known, UPGRADE_SETTING_NAMES, type UpgradeSettings, unknown } from '#deploy/planner/world/world.ts';
+import {
+  knownValue,
+  UPGRADE_SETTING_NAMES,
+  type UpgradeSettings,
+  unknownWithReason,
+} from '#deploy/planner/world/world.ts';
 import historyScript from '#deploy/remote/machine/history.sh';
 import { splitAuditRecords } from '#deploy/remote/machine/history.ts';
-import { type CachedMachineFacts, observeCommand, parseObservation } from '#deploy/remote/machine/observation.ts';
+import {
+  type CachedMachineFacts,
+  parseObservedMachine,
+  readMachineStateCommand,
+} from '#deploy/remote/machine/observation.ts';
 import type { SessionOperation } from '#deploy/remote/machine/requests.ts';
 import { type MachineSession, openMachineSession, SESSION_SCRIPT } from '#deploy/remote/machine/session.ts';
 import type { SshConnection } from '#deploy/remote/ssh/connection.ts';
@@ -31,7 +40,7 @@ import { hostileTexts } from '../../planner/review/hostile.ts';
 import { problemOf } from '../../problem-of.ts';
 import { BE_DIGEST, cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from './machine.ts';
 
-const seenBefore: CachedMachineFacts = { docker: known({ engine: '28.5.2', compose: '2.40.0' }), images: {} };
+const seenBefore: CachedMachineFacts = { docker: knownValue({ engine: '28.5.2', compose: '2.40.0' }), images: {} };
 
 /** What a run that no test asks about brings along. */
 const nobodys = (files: Machine['files']) => ({
@@ -171,7 +180,7 @@ describeOnMachines(shells, 'a session in', shell => {
       const asked = () => m.calls.filter(call => /^version|^compose.version/.test(call)).length;
       expect((await (await session(m)).observe()).docker).toEqual(seenBefore.docker);
       expect(asked()).toBe(0);
-      const unseen = await session(m, { before: { docker: unknown('its daemon does not run'), images: {} } });
+      const unseen = await session(m, { before: { docker: unknownWithReason('its daemon does not run'), images: {} } });
       expect((await unseen.observe()).docker).toEqual(seenBefore.docker);
       expect(asked()).toBe(2);
     });
@@ -1079,7 +1088,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     mkdirSync(join(m.deploy, 'é “x”'), { recursive: true });
     writeFileSync(join(m.deploy, 'é “x”/y'), '');
     const world = await (await locked(m)).observe();
-    const first = parseObservation(m.host, cluster, await m.exec(observeCommand(m.host)), 0);
+    const first = parseObservedMachine(m.host, cluster, await m.exec(readMachineStateCommand(m.host)), 0);
     // Who has the lock a session knows without a look.
     expect(first.lock).toMatchObject({ run: 'run 1', actor: 'me', commit: 'abc' });
     const apart = { lock: null, disks: expect.anything() };

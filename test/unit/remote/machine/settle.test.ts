@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { known } from '#deploy/planner/world/world.ts';
-import { parseObservation } from '#deploy/remote/machine/observation.ts';
+import { knownValue } from '#deploy/planner/world/world.ts';
+import { parseObservedMachine } from '#deploy/remote/machine/observation.ts';
 import type { SessionOperation } from '#deploy/remote/machine/requests.ts';
 import { type MachineSession, openMachineSession } from '#deploy/remote/machine/session.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
@@ -37,7 +37,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
       repository: '',
       secrets: [],
       counters: newSshCounters(),
-      before: { docker: known({ engine: '28.5.2', compose: '2.40.0' }), images: {} },
+      before: { docker: knownValue({ engine: '28.5.2', compose: '2.40.0' }), images: {} },
     });
     open.push({ machine, session });
     await session.lock();
@@ -121,6 +121,8 @@ it('reads the texts of files that differ', () => {
   const answer = facts.map(([name, text = '']) => `${name} ${text.length}\n${text}\n`).join('');
   const machine = new Machine('dash');
   const seen = { stdout: Buffer.from(`\nseen\n${answer}`), stderr: '', code: 0 };
-  expect(parseObservation(machine.host, cluster, seen, Date.now()).texts).toEqual({ [CONF]: 'qe_slow_log_ms = 1\n' });
+  expect(parseObservedMachine(machine.host, cluster, seen, Date.now()).texts).toEqual({
+    [CONF]: 'qe_slow_log_ms = 1\n',
+  });
   machine.remove();
 });

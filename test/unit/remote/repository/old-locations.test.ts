@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { known, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { findRemovedLocationLabels } from '#deploy/remote/repository/earlier-settings.ts';
 import { cluster, deployed, type HostSketch } from '../../planner/plan/worlds.ts';
 import { gitIn } from './git-in.ts';
@@ -33,7 +33,7 @@ function labelled(...labels: readonly string[]): World {
   const world = deployed(cluster(labels.map(() => ({}))));
   if (!world.cluster.known) throw new Error('the rows are known');
   const backends = world.cluster.value.backends.map((row, at) => ({ ...row, location: labels[at] ?? '' }));
-  return { ...world, cluster: known({ ...world.cluster.value, backends }) };
+  return { ...world, cluster: knownValue({ ...world.cluster.value, backends }) };
 }
 
 it('finds labels that cluster.yaml has given and no longer names, and leaves those of people alone', async () => {

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DeployMarker } from '#deploy/planner/world/world.ts';
 import {
-  checkMayReplaceDeployment,
+  assertSameRepoAndNewerCommit,
   headOfMain,
-  type Provenance,
+  type RunProvenance,
   readProvenance,
 } from '#deploy/remote/repository/provenance.ts';
 import { GitHubServer } from '../../../github/server.ts';
@@ -36,7 +36,7 @@ beforeAll(() => {
 
 afterAll(() => rmSync(clone, { recursive: true }));
 
-const ours = (commit: string, repository = 'acme/analytics'): Provenance => ({
+const ours = (commit: string, repository = 'acme/analytics'): RunProvenance => ({
   repository,
   commit,
   run: 'https://github.com/acme/analytics/actions/runs/9',
@@ -49,8 +49,8 @@ const left = (commit: string, repository = 'acme/analytics'): DeployMarker => ({
   run: 'https://github.com/acme/analytics/actions/runs/8',
   time: '2026-01-02T03:04:05.000Z',
 });
-const check = (by: Provenance, marker: DeployMarker, head: string | null = null) =>
-  checkMayReplaceDeployment(clone, by, '10.0.0.1', marker, async () => head);
+const check = (by: RunProvenance, marker: DeployMarker, head: string | null = null) =>
+  assertSameRepoAndNewerCommit(clone, by, '10.0.0.1', marker, async () => head);
 
 describe('a machine', () => {
   it('that another repository deployed is refused, with the way out', async () => {
@@ -100,7 +100,7 @@ describe('a machine', () => {
 
   it('of an ancestor is no reason to ask anybody for the head', async () => {
     const never = () => Promise.reject(new Error('asked'));
-    await checkMayReplaceDeployment(clone, ours(commits.second), '10.0.0.1', left(commits.first), never);
+    await assertSameRepoAndNewerCommit(clone, ours(commits.second), '10.0.0.1', left(commits.first), never);
   });
 
   it('that was deployed outside git, or is now, says nothing of its history', async () => {

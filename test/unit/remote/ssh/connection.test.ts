@@ -12,7 +12,7 @@ import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import { Keyring, type SshCredentials } from '#deploy/remote/ssh/credentials.ts';
 import { fetchHostKey } from '#deploy/remote/ssh/host-key.ts';
 import { keyFingerprint } from '#deploy/remote/ssh/known-hosts.ts';
-import { agentKey, FileKey } from '#deploy/remote/ssh/own-key.ts';
+import { loginKeyFromSshAgent, PrivateKeyFile } from '#deploy/remote/ssh/own-key.ts';
 import { lockedKey } from '../../../e2e/locked-key.ts';
 import { SshAgent } from '../../../sandbox/ssh-agent.ts';
 import { problemOf } from '../../problem-of.ts';
@@ -30,7 +30,7 @@ describeWithSshd('a connection to a real sshd', () => {
   const withAgent = (...names: readonly string[]): Keyring => {
     const agent = new SshAgent(...names.map(name => sshds.key(name).private));
     agents.push(agent);
-    return new Keyring(names.map(name => agentKey(agent.socket, blob(sshds.key(name).public))));
+    return new Keyring(names.map(name => loginKeyFromSshAgent(agent.socket, blob(sshds.key(name).public))));
   };
   const strangers = (count: number) => Array.from({ length: count }, (_, index) => `stranger-${index}`);
 
@@ -142,7 +142,7 @@ describeWithSshd('a connection to a real sshd', () => {
         message: `the key of this run (${mark}).`,
         hint: `Put its public key ${place}`,
       });
-      const own = new FileKey('/home/ada/.ssh/id_rsa', privateKey, null, async () => null);
+      const own = new PrivateKeyFile('/home/ada/.ssh/id_rsa', privateKey, null, async () => null);
       expect(await refused(new Keyring([own]))).toEqual({
         ...common,
         message: `the key in /home/ada/.ssh/id_rsa (${mark}).`,
@@ -187,8 +187,8 @@ describeWithSshd('a connection to a real sshd', () => {
       const known = await sshds.start(type);
       const key = sshds.key(`client-${type}`, type);
       appendFileSync(join(sshds.folder, 'authorized_keys'), `${key.public}\n`);
-      const locked = new FileKey('locked', lockedKey(key.private, 'a secret'), null, async () => 'a secret');
-      const open = new FileKey('open', key.private, null, async () => null);
+      const locked = new PrivateKeyFile('locked', lockedKey(key.private, 'a secret'), null, async () => 'a secret');
+      const open = new PrivateKeyFile('open', key.private, null, async () => null);
       for (const own of [...withAgent(`client-${type}`).keys, open, locked]) {
         const credentials = new Keyring([own]);
         const connection = await connected({ port: known.port, host_key: known.hostKey }, { credentials });
@@ -223,8 +223,8 @@ describeWithSshd('a connection to a real sshd', () => {
   describe('with a key that has a passphrase', () => {
     const asked = vi.fn<() => Promise<string | null>>();
     beforeEach(() => void asked.mockReset());
-    const locked = (name: string): FileKey =>
-      new FileKey(`/home/ada/.ssh/${name}`, lockedKey(sshds.key(name).private, 'a secret'), null, asked);
+    const locked = (name: string): PrivateKeyFile =>
+      new PrivateKeyFile(`/home/ada/.ssh/${name}`, lockedKey(sshds.key(name).private, 'a secret'), null, asked);
 
     it('asks for it once, when machines know the key', async () => {
       asked.mockResolvedValue('a secret');
@@ -255,7 +255,7 @@ describeWithSshd('a connection to a real sshd', () => {
       asked.mockResolvedValue('a secret');
       const old = join(sshds.folder, 'old');
       execFileSync('ssh-keygen', ['-q', '-t', 'rsa', '-m', 'PEM', '-N', 'a secret', '-f', old]);
-      const key = new FileKey(old, readFileSync(old, 'utf8'), null, asked);
+      const key = new PrivateKeyFile(old, readFileSync(old, 'utf8'), null, asked);
       const refused = await problemOf(connected({}, { credentials: new Keyring([key]) }));
       expect([refused.code, asked.mock.calls.length]).toEqual(['E_AUTH', 1]);
       expect(key.publicKey).toEqual(blob(readFileSync(`${old}.pub`, 'utf8')));

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
 import { checkDeployRights, createDeployUser, createUserStatements } from '#deploy/remote/starrocks/deploy-user.ts';
 import { logInToFe } from '#deploy/remote/starrocks/login.ts';
-import { writeVolume } from '#deploy/remote/starrocks/storage-volume.ts';
+import { createOrUpdateStorageVolume } from '#deploy/remote/starrocks/storage-volume.ts';
 import { countWrittenRows, sendWriteCheckStatement } from '#deploy/remote/starrocks/write-check-tables.ts';
 import { alter } from '../../../stand-in/fe/alter.ts';
 import { addBackend, type ClusterState, foundedBy } from '../../../stand-in/fe/cluster-state.ts';
@@ -61,7 +61,7 @@ async function deployAs(user: string, rights: Rights): Promise<void> {
   for (const text of ['ALTER SYSTEM ADD BACKEND "10.0.0.2:9050"', 'ALTER SYSTEM CREATE IMAGE']) await sql.query(text);
   await sql.query('ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "true")');
   await sql.query('SHOW BACKEND BLACKLIST');
-  await writeVolume(sql, {
+  await createOrUpdateStorageVolume(sql, {
     location: 's3://lake/a',
     properties: {},
     secrets: { 'aws.s3.access_key': 'a', 'aws.s3.secret_key': 'b' },

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { isEquivalentSetting } from '#deploy/diagnose/hand-made/conf-differences.ts';
 import { parseResolvedNames, resolveNamesCommand } from '#deploy/remote/machine/connections.ts';
-import { backendAddressSteps } from '#deploy/remote/starrocks/apply-statement.ts';
+import { addressSequenceForBeMove } from '#deploy/remote/starrocks/apply-statement.ts';
 import { nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
 import { parseBackendRows } from '#deploy/remote/starrocks/rows.ts';
 import { addressRangeText } from '#deploy/report/addresses.ts';
 import { escapeMarkdown } from '#deploy/report/markdown.ts';
-import { mergeSentences } from '#deploy/report/note.ts';
+import { mergeSentencesAcrossHosts } from '#deploy/report/note.ts';
 import { transcript } from './transcript.ts';
 
 it('a statement has an IPv6 address in brackets, and nothing else that has colons', () => {
@@ -16,7 +16,7 @@ it('a statement has an IPv6 address in brackets, and nothing else that has colon
 });
 
 it('a BE gets another IPv6 address at once', () => {
-  expect(backendAddressSteps({ kind: 'moveBackend', host: 'fd00::1', port: 9050, to: 'fd00::2' })).toEqual([
+  expect(addressSequenceForBeMove({ kind: 'moveBackend', host: 'fd00::1', port: 9050, to: 'fd00::2' })).toEqual([
     'fd00::1',
     'fd00::2',
   ]);
@@ -54,6 +54,8 @@ it('texts join neighbouring IPv6 addresses, and make no emoji of them', () => {
   expect(addressRangeText(['fd00::9', 'fd00::a', 'fd00::b', 'fd00::10'])).toBe('fd00::9–b, fd00::10');
   const addresses = ['fd00::1', 'fd00::1:2'];
   const texts = addresses.map(one => `Docker is stopped on ${one}.`);
-  expect(mergeSentences(texts, new Set(addresses))).toEqual(['Docker is stopped on fd00::1. The same on fd00::1:2.']);
+  expect(mergeSentencesAcrossHosts(texts, new Set(addresses))).toEqual([
+    'Docker is stopped on fd00::1. The same on fd00::1:2.',
+  ]);
   expect(escapeMarkdown('fd00:100::a:1 at 12:30:45')).toBe('fd00:<!-- -->100::<!-- -->a:1 at 12:30:45');
 });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { applyStatement, backendAddressSteps } from '#deploy/remote/starrocks/apply-statement.ts';
+import { addressSequenceForBeMove, applyStatement } from '#deploy/remote/starrocks/apply-statement.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
@@ -80,6 +80,6 @@ describe('a BE gets the new address of its machine', () => {
 });
 
 it('a name takes the place of another one at once, and nothing else passes as an address', () => {
-  expect(backendAddressSteps({ ...move, host: 'db-2', to: 'db-9' })).toEqual(['db-2', 'db-9']);
-  expect(() => backendAddressSteps({ ...move, to: 'x" y' })).toThrow('is not the address');
+  expect(addressSequenceForBeMove({ ...move, host: 'db-2', to: 'db-9' })).toEqual(['db-2', 'db-9']);
+  expect(() => addressSequenceForBeMove({ ...move, to: 'x" y' })).toThrow('is not the address');
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   countTabletsAtRiskWithoutBe,
   parseDataTables,
-  partitionsByReplicas,
+  partitionNamesByReplicaCount,
   showPartitionsStatement,
   showReplicaStatusStatement,
   showTablesStatement,
@@ -55,10 +55,10 @@ describe('the questions for replicas', () => {
   it('are asked by the number of replicas that there should be', () => {
     const rows = ['3', '2', '3'].map((ReplicationNum, at) => ({ PartitionName: `p${at}`, ReplicationNum }));
     rows.push({ PartitionName: 'p1', ReplicationNum: '2' });
-    expect([...partitionsByReplicas(rows)]).toEqual([
+    expect([...partitionNamesByReplicaCount(rows)]).toEqual([
       [3, new Set(['p0', 'p2'])],
       [2, new Set(['p1'])],
     ]);
-    expect(() => partitionsByReplicas([{ PartitionName: 'p' }])).toThrow('has no column ReplicationNum');
+    expect(() => partitionNamesByReplicaCount([{ PartitionName: 'p' }])).toThrow('has no column ReplicationNum');
   });
 });

@@ -1,12 +1,16 @@
 import { expect, it } from 'vitest';
 import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
-import { LoadWaiter, type OpenLoads, readOpenLoads } from '#deploy/remote/starrocks/running-loads.ts';
+import {
+  type OpenTransactionIdsByDatabase,
+  RunningLoadsWaiter,
+  readOpenLoads,
+} from '#deploy/remote/starrocks/running-loads.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
 
 /** Gives these answers, and then the last one again and again. */
 function leader(...answers: (string[] | null)[]) {
   const seen = { reads: 0 };
-  const read = async (): Promise<OpenLoads | null> => {
+  const read = async (): Promise<OpenTransactionIdsByDatabase | null> => {
     const ids = answers[Math.min(seen.reads++, answers.length - 1)] ?? null;
     return ids && new Map([['10004', ids]]);
   };
@@ -14,14 +18,14 @@ function leader(...answers: (string[] | null)[]) {
 }
 
 it('waits for the loads that ran at its beginning, and for no later one', async () => {
-  const waits = new LoadWaiter({ limitMs: 60_000, leastMs: 0, pollMs: 0 });
+  const waits = new RunningLoadsWaiter({ limitMs: 60_000, leastMs: 0, pollMs: 0 });
   const { seen, read } = leader(null, ['1', '2'], ['2', '3'], null, ['3', '4']);
   await waits.wait(read);
   expect([seen.reads, waits.overdue]).toEqual([5, 0]);
 });
 
 it('gives a load up at the limit, and does not wait for it again', async () => {
-  const waits = new LoadWaiter({ limitMs: 50, leastMs: 0, pollMs: 1 });
+  const waits = new RunningLoadsWaiter({ limitMs: 50, leastMs: 0, pollMs: 1 });
   await waits.wait(leader(['1']).read);
   const { seen, read } = leader(['1']);
   await waits.wait(read);
@@ -29,7 +33,7 @@ it('gives a load up at the limit, and does not wait for it again', async () => {
 });
 
 it('ends when the run is cancelled', async () => {
-  const waits = new LoadWaiter({ limitMs: 600_000, leastMs: 0, pollMs: 0 });
+  const waits = new RunningLoadsWaiter({ limitMs: 600_000, leastMs: 0, pollMs: 0 });
   const cancel = new AbortController();
   await waits.wait(leader(['1']).read, { told: () => cancel.abort(), signal: cancel.signal });
   expect(waits.overdue).toBe(0);

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { clusterFindings } from '#deploy/features/look/findings.ts';
-import { known } from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/world.ts';
 import { parseTabletCounts, tabletHealthOf } from '#deploy/remote/starrocks/replicas.ts';
-import { declaredMachineStates } from '#deploy/report/machine-states.ts';
+import { statesOfConfiguredMachines } from '#deploy/report/machine-states.ts';
 import { cluster as seen } from '../../features/look/seen.ts';
 import { cluster, deployed, withRows } from '../../planner/plan/worlds.ts';
 import { transcript } from './transcript.ts';
@@ -10,7 +10,7 @@ import { transcript } from './transcript.ts';
 const counts = parseTabletCounts(transcript('4.1/proc-statistic-draining.tsv'));
 
 test("unhealthy tablets of StarRocks' own database are counted apart", () => {
-  expect(tabletHealthOf(counts)).toEqual(known({ total: 150, unhealthy: 107, own_unhealthy: 79 }));
+  expect(tabletHealthOf(counts)).toEqual(knownValue({ total: 150, unhealthy: 107, own_unhealthy: 79 }));
   expect(tabletHealthOf(parseTabletCounts([]))).toMatchObject({ known: false });
 });
 
@@ -21,13 +21,17 @@ test('`status` names only the others', () => {
     ...counts,
     backends: rows.backends.map(row => ({ ...row, tablet_num: 110 })),
   }));
-  const [first] = declaredMachineStates(desired, world, known({ one_replica: [], two_replicas: [], cut: false }));
+  const [first] = statesOfConfiguredMachines(
+    desired,
+    world,
+    knownValue({ one_replica: [], two_replicas: [], cut: false }),
+  );
   expect(first?.if_it_fails).toEqual({ severity: 'unknown', why: 'not known: 28 unhealthy tablets' });
 });
 
 test('`look` only warns if they are all that is unhealthy, as on a new cluster', () => {
   const found = (unhealthy: number) =>
-    clusterFindings(seen(3, { tablets: known({ total: 144, unhealthy, own_unhealthy: 50 }) }));
+    clusterFindings(seen(3, { tablets: knownValue({ total: 144, unhealthy, own_unhealthy: 50 }) }));
   expect(found(50)).toMatchObject([{ level: 'warning', text: expect.stringContaining('_statistics_') }]);
   expect(found(53)).toMatchObject([{ level: 'bad', text: expect.stringMatching(/^53 of 144 tablets are unhealthy/) }]);
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
-import { readCloneError, readUnhealthyTablets } from '#deploy/remote/starrocks/unhealthy-tablets.ts';
+import { readTabletCloneError, readUnhealthyTablets } from '#deploy/remote/starrocks/unhealthy-tablets.ts';
 
 const replicas = (TabletId: string, failed: string) =>
   ['10001', '10002', '10003'].map(BackendId => ({
@@ -57,7 +57,7 @@ it('refuses a list that is shorter than the count', async () => {
 
 it('quotes what the scheduler says of most tablets', async () => {
   const says = (...messages: string[]) =>
-    readCloneError(
+    readTabletCloneError(
       leader({ "SHOW PROC '/cluster_balance/pending_tablets'": messages.map(ErrMsg => ({ ErrMsg })) }).sql,
     );
   const delay = 'consecutive full clone needs to delay';

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
-import { readVolume, type VolumeSettings, writeVolume } from '#deploy/remote/starrocks/storage-volume.ts';
+import {
+  createOrUpdateStorageVolume,
+  readStorageVolume,
+  type VolumeSettings,
+} from '#deploy/remote/starrocks/storage-volume.ts';
 import { alter } from '../../../stand-in/fe/alter.ts';
 import { type ClusterState, foundedBy } from '../../../stand-in/fe/cluster-state.ts';
 import type { Table } from '../../../stand-in/fe/rows.ts';
@@ -58,20 +62,20 @@ it.each([
 ])('a volume logs in with %s after any other login', async (_name, settings, login) => {
   for (const before of [KEYS, PROFILE, ROLE, DEFAULT]) {
     const sql = new Volumes();
-    await writeVolume(sql, before);
-    await writeVolume(sql, settings);
+    await createOrUpdateStorageVolume(sql, before);
+    await createOrUpdateStorageVolume(sql, settings);
     expect(await loginOf(sql)).toEqual(login);
-    expect(await readVolume(sql, settings)).toMatchObject({ current: true });
+    expect(await readStorageVolume(sql, settings)).toMatchObject({ current: true });
   }
 });
 
 it('a volume that still uses its old login is set again', async () => {
   const sql = new Volumes();
-  await writeVolume(sql, KEYS);
+  await createOrUpdateStorageVolume(sql, KEYS);
   await sql.query("ALTER STORAGE VOLUME `default_volume` SET ('aws.s3.use_instance_profile' = 'true')");
-  expect(await readVolume(sql, KEYS)).toMatchObject({ current: false });
-  await writeVolume(sql, KEYS);
-  expect(await readVolume(sql, KEYS)).toMatchObject({ current: true });
+  expect(await readStorageVolume(sql, KEYS)).toMatchObject({ current: false });
+  await createOrUpdateStorageVolume(sql, KEYS);
+  expect(await readStorageVolume(sql, KEYS)).toMatchObject({ current: true });
 });
 
 it.each([
@@ -94,8 +98,8 @@ it.each([
     [two, one],
   ]) {
     const sql = new Volumes();
-    await writeVolume(sql, { location, properties, secrets: { ...before } });
-    await writeVolume(sql, { location, properties, secrets: { ...after } });
+    await createOrUpdateStorageVolume(sql, { location, properties, secrets: { ...before } });
+    await createOrUpdateStorageVolume(sql, { location, properties, secrets: { ...after } });
     const left = Object.fromEntries(
       Object.entries(sql.params).filter(([, value]) => value !== '' && value !== 'false'),
     );
@@ -105,8 +109,8 @@ it.each([
 
 it('a volume keeps path-style access, without which a bucket at an IP address is not found', async () => {
   const sql = new Volumes();
-  await writeVolume(sql, onS3({ 'aws.s3.enable_path_style_access': 'true' }, { ...KEYS.secrets }));
-  await writeVolume(sql, KEYS);
+  await createOrUpdateStorageVolume(sql, onS3({ 'aws.s3.enable_path_style_access': 'true' }, { ...KEYS.secrets }));
+  await createOrUpdateStorageVolume(sql, KEYS);
   expect(await sql.shown()).toMatchObject({ 'aws.s3.enable_path_style_access': 'true' });
 });
 
@@ -117,7 +121,7 @@ it.each([
 ])('an endpoint %s is told with its scheme, so that FEs and nodes ask it alike', async (endpoint, more, told) => {
   const sql = new Volumes();
   const settings = onS3({ 'aws.s3.endpoint': endpoint, ...more }, { ...KEYS.secrets });
-  await writeVolume(sql, settings);
+  await createOrUpdateStorageVolume(sql, settings);
   expect(await sql.shown()).toMatchObject({ 'aws.s3.endpoint': told });
-  expect(await readVolume(sql, settings)).toMatchObject({ current: true });
+  expect(await readStorageVolume(sql, settings)).toMatchObject({ current: true });
 });

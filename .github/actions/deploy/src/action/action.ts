@@ -1,40 +1,40 @@
 import { DeployError } from '../base/error.ts';
 import { VERB_NAMES, VERBS, type Verb } from '../base/verbs.ts';
-import { runVerb } from '../features/dispatch.ts';
+import { dispatchClusterCommand } from '../features/dispatch.ts';
 import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import { NoReleaseError } from '../remote/github/release-assets.ts';
 import { syncIssue } from '../remote/github/sync-issue.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { clusterListText, repositoryClusters } from '../remote/repository/repository-clusters.ts';
-import { driftIssue, driftIssueMarker, driftRows } from '../report/drift-issue.ts';
+import { driftIssue, driftIssueHtmlMarker, driftRows } from '../report/drift-issue.ts';
 import { interruptionText } from '../report/interruption-text.ts';
 import { jobSummary } from '../report/job-summary.ts';
 import { problemText } from '../report/note-log.ts';
-import { plainProgress } from '../report/progress.ts';
-import { runLog } from '../report/run-log.ts';
+import { createLogProgressView } from '../report/progress.ts';
+import { renderRunAsPlainText } from '../report/run-log.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { failsWorkflowJob, hasChanges, runVerdict } from '../report/verdict.ts';
+import { failsWorkflowJob, hasChanges, runResultSentence } from '../report/verdict.ts';
 import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.ts';
 import { encodeApproval } from '../run/approval.ts';
 import { destroyCommands } from '../run/destroy-commands.ts';
 import { trackProgress } from '../run/track-progress.ts';
-import { runCheckMode } from './check.ts';
-import { clusterFromStepInputs, hostsInput, knownHostsInput, verbInputFromStep } from './inputs.ts';
+import { checkGeneratedFoldersInWorkflow } from './check.ts';
+import { clusterFromStepInputs, readHostsInput, readKnownHostsPathInput, runInputFromActionInputs } from './inputs.ts';
 import {
   annotateJob,
   appendJobSummary,
+  emitWarningAnnotation,
   failJob,
   invalidInputError,
   printToJobLog,
   secretInput,
   setOutputs,
   stepInput,
-  warnInJob,
 } from './job.ts';
 import { writeReportFiles } from './report-folder.ts';
 import { runReviewMode } from './review.ts';
-import { declaresBackup, touchedClusters } from './touched-clusters.ts';
-import { updatePullRequest } from './update-pull-request.ts';
+import { clustersChangedSinceLastSuccess, hasBackupConfigured } from './touched-clusters.ts';
+import { openSelfUpdatePullRequest } from './update-pull-request.ts';
 
 /** Runs this program as a step of a GitHub workflow: reads the step's inputs, and sets its outputs and job summary. */
 export async function runAsAction(): Promise<void> {
@@ -50,7 +50,7 @@ export async function runAsAction(): Promise<void> {
 
 /** The modes that change no machine. */
 const MODES: ReadonlyMap<string, () => Promise<void>> = new Map([
-  ['check', runCheckMode],
+  ['check', checkGeneratedFoldersInWorkflow],
   ['review', runReviewMode],
   ['clusters', outputTouchedClusters],
   ['update', runUpdate],
@@ -71,17 +71,17 @@ async function runOnMachines(mode: Verb): Promise<void> {
   // The runner sends SIGINT, then SIGTERM, and kills some seconds later: start nothing new, and report where the run
   // stopped.
   process.once('SIGINT', () => cancel.abort()).once('SIGTERM', () => cancel.abort());
-  const onProgress = trackProgress(plainProgress({ write: printToJobLog }));
+  const onProgress = trackProgress(createLogProgressView({ write: printToJobLog }));
   // Write the report files and the output `report` before the first change, so that a run that is killed without
   // warning still leaves an artifact.
   const begins = async (report: RunReport) => setOutputs({ report: await writeReportFiles(report) });
-  const report = await runVerb(verbInputFromStep(mode), {
+  const report = await dispatchClusterCommand(runInputFromActionInputs(mode), {
     env: process.env,
     onProgress,
     signal: cancel.signal,
     begins,
   });
-  printToJobLog(runLog(report, 'never'));
+  printToJobLog(renderRunAsPlainText(report, 'never'));
   await publish(report);
   // After a cancellation, exit at once: unfinished operations would keep the process alive until the runner kills it.
   if (cancel.signal.aborted) process.exit();
@@ -102,7 +102,7 @@ async function publish(report: RunReport): Promise<void> {
     interruption: report.interruption === undefined ? '' : interruptionText(report.interruption),
   });
   await appendJobSummary(jobSummary(report));
-  if (failsWorkflowJob(report)) failJob(runVerdict(report));
+  if (failsWorkflowJob(report)) failJob(runResultSentence(report));
   if (VERBS[report.mode].watchesDrift) await keepDriftIssue(report);
 }
 
@@ -116,16 +116,16 @@ async function keepDriftIssue(report: RunReport): Promise<void> {
   try {
     printToJobLog(`${await publishDriftIssue(report, token, process.env)}\n`);
   } catch (error) {
-    if (!(error instanceof DeployError) || driftRows(report).length === 0) return warnInJob(error);
-    failJob(`${runVerdict(report)} No issue says so: ${problemText(error.problem)}`);
+    if (!(error instanceof DeployError) || driftRows(report).length === 0) return emitWarningAnnotation(error);
+    failJob(`${runResultSentence(report)} No issue says so: ${problemText(error.problem)}`);
   }
 }
 
 /** Sets the step outputs that list the changed clusters. The workflow uses them as the matrix of its next job. */
 async function outputTouchedClusters(): Promise<void> {
-  const all = await touchedClusters(repositoryClusters('.'), secretInput('github-token'), process.env);
+  const all = await clustersChangedSinceLastSuccess(repositoryClusters('.'), secretInput('github-token'), process.env);
   const names = (some: typeof all) => JSON.stringify(some.map(({ folder }) => folder ?? ''));
-  setOutputs({ clusters: names(all), 'backed-up': names(all.filter(declaresBackup)) });
+  setOutputs({ clusters: names(all), 'backed-up': names(all.filter(hasBackupConfigured)) });
   printToJobLog(all.length === 0 ? 'No cluster has changed.\n' : `${clusterListText(all)}\n`);
 }
 
@@ -134,7 +134,7 @@ async function runUpdate(): Promise<void> {
   const token = secretInput('github-token');
   if (token === null) throw invalidInputError('github-token', 'is empty');
   try {
-    const done = await updatePullRequest(knownHostsInput(), token, process.env);
+    const done = await openSelfUpdatePullRequest(readKnownHostsPathInput(), token, process.env);
     printToJobLog(`${done}\n`);
     await appendJobSummary(`${done}\n`);
   } catch (error) {
@@ -142,14 +142,14 @@ async function runUpdate(): Promise<void> {
     // would fail each time.
     if (!(error instanceof DeployError)) throw error;
     if (error.problem.code === 'E_RELEASE' && !(error instanceof NoReleaseError)) throw error;
-    warnInJob(error);
+    emitWarningAnnotation(error);
     await appendJobSummary(`${error.problem.message} ${error.problem.hint}\n`);
   }
 }
 
 async function printDestroyCommands(): Promise<void> {
   const { cluster } = await readDesiredState(clusterFromStepInputs().generated);
-  printToJobLog(destroyCommands(cluster, hostsInput()));
+  printToJobLog(destroyCommands(cluster, readHostsInput()));
 }
 
 /**
@@ -168,7 +168,7 @@ export async function publishDriftIssue(report: RunReport, token: string, env: P
   const farewell = `Nothing differs now${report.run === null ? '' : ` (${report.run})`}.`;
   const done = await syncIssue(
     github,
-    driftIssueMarker(report.cluster),
+    driftIssueHtmlMarker(report.cluster),
     before => driftIssue(report, before, now),
     farewell,
   );

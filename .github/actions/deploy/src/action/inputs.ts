@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type ClusterLocation, clusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
 import { splitList } from '../base/split-list.ts';
 import type { Verb } from '../base/verbs.ts';
-import type { VerbInput } from '../features/dispatch.ts';
+import type { ClusterCommandInput } from '../features/dispatch.ts';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
 import { clusterNamed, repositoryClusters } from '../remote/repository/repository-clusters.ts';
 import { booleanInput, invalidInputError, secretInput, stepInput, wholeNumberInput } from './job.ts';
@@ -29,17 +29,17 @@ export function clusterFromStepInputs(): ClusterFiles {
 }
 
 /** Returns every cluster of the repository. Returns [] if the step's inputs select one cluster, or if there is none. */
-export const allClustersUnlessOneIsNamed = (): readonly ClusterLocation[] =>
+export const allClustersIfNoneSelected = (): readonly ClusterLocation[] =>
   isDeepStrictEqual(namedFiles(), atTop()) && stepInput('cluster-name') === '' ? repositoryClusters('.') : [];
 
 export const clusterFilesToProcess = (all: readonly ClusterLocation[]): readonly ClusterFiles[] =>
   all.length === 0 ? [clusterFromStepInputs()] : all;
 
-export const knownHostsInput = (): string => stepInput('known-hosts') || KNOWN_HOSTS_FILE;
+export const readKnownHostsPathInput = (): string => stepInput('known-hosts') || KNOWN_HOSTS_FILE;
 
-export const hostsInput = (): string[] => splitList(stepInput('hosts'));
+export const readHostsInput = (): string[] => splitList(stepInput('hosts'));
 
-export function verbInputFromStep(mode: Verb): VerbInput {
+export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
   const privateKey = secretInput('ssh-key');
   if (privateKey === null) {
     throw invalidInputError('ssh-key', 'is empty: is the secret set, in the environment that this job names?');
@@ -49,11 +49,11 @@ export function verbInputFromStep(mode: Verb): VerbInput {
     mode,
     generated,
     clusterFile: file,
-    knownHosts: knownHostsInput(),
+    knownHosts: readKnownHostsPathInput(),
     credentials: { privateKey, passphrase: secretInput('ssh-passphrase') },
     password: secretInput('starrocks-password'),
     token: secretInput('github-token'),
-    hosts: hostsInput(),
+    hosts: readHostsInput(),
     service: stepInput('service'),
     reason: stepInput('reason'),
     approved: stepInput('approved'),

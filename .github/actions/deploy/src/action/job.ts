@@ -42,7 +42,7 @@ export function annotateJob(all: readonly Annotation[]): void {
 }
 
 /** Warns of a problem. @throws every other error */
-export function warnInJob(error: unknown): void {
+export function emitWarningAnnotation(error: unknown): void {
   if (!(error instanceof DeployError)) throw error;
   core.warning(problemText(error.problem), { title: error.problem.code });
 }

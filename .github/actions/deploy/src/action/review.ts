@@ -8,45 +8,50 @@ import { untrustedHostNames } from '../diagnose/host-keys.ts';
 import { createGitHubClient, type GitHub, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import {
   type CommentUpsertResult,
-  throwStalePlanCommentError,
+  rethrowAsOutdatedCommentError,
   updateComment,
   upsertComment,
 } from '../remote/github/upsert-comment.ts';
-import { checkGenerated, readGeneratedTree } from '../remote/repository/check-generated.ts';
+import { diffGeneratedFolder, readGeneratedTree } from '../remote/repository/check-generated.ts';
 import {
+  baseOfPullRequestMergeCommit,
   clustersOfCommit,
-  readTreeAtCommit,
-  reviewAgainstCommit,
-  textsByPathOfTree,
-  trialMergeBase,
+  fileTextsByPath,
+  readGeneratedFilesAtCommit,
+  reviewChangesSinceCommit,
 } from '../remote/repository/compare-commits.ts';
 import { parseKnownHosts } from '../remote/ssh/known-hosts.ts';
 import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
 import { problemText } from '../report/note-log.ts';
 import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
-import { allClustersUnlessOneIsNamed, type ClusterFiles, clusterFilesToProcess, knownHostsInput } from './inputs.ts';
+import {
+  allClustersIfNoneSelected,
+  type ClusterFiles,
+  clusterFilesToProcess,
+  readKnownHostsPathInput,
+} from './inputs.ts';
 import {
   annotateJob,
   appendJobSummary,
+  emitWarningAnnotation,
   failJob,
   printToJobLog,
   secretInput,
   setOutputs,
   stepInput,
-  warnInJob,
 } from './job.ts';
 import { ReportFolder } from './report-folder.ts';
 
 /** Shows what a pull request would do, without a login to any machine. */
 export async function runReviewMode(): Promise<void> {
   const folder = await ReportFolder.open('review');
-  const all = allClustersUnlessOneIsNamed();
+  const all = allClustersIfNoneSelected();
   const token = secretInput('github-token');
   const reviewed: ClusterReview[] = [];
   for (const cluster of clusterFilesToProcess(all))
     reviewed.push(...(await reviewCluster(cluster, Math.max(1, all.length), token)));
   if (all.length > 0)
-    for (const text of await commentsOnRemovedClusters(all, stepInput('base'), process.env))
+    for (const text of await buildRemovedClusterComments(all, stepInput('base'), process.env))
       await publishText(text, token);
   if (reviewed.length === 0) return;
   await folder.write('review.md', reviewed.map(({ whole }) => whole).join('\n'));
@@ -75,7 +80,7 @@ async function reviewCluster(
   const review = {
     clusterFile: file,
     generated,
-    knownHosts: knownHostsInput(),
+    knownHosts: readKnownHostsPathInput(),
     base: stepInput('base'),
     clusters: count,
   };
@@ -90,7 +95,7 @@ async function reviewCluster(
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     // Replace the pull request's comment with the error, or it would still show the plan of an earlier commit.
-    const text = await commentOnFailedReview(error.problem, review, process.env);
+    const text = await buildFailedReviewComment(error.problem, review, process.env);
     if (text !== null) await publishText(text, token);
     failJob(error);
     return [];
@@ -110,7 +115,7 @@ async function commentOn(text: ReviewComment, token: string | null): Promise<voi
   try {
     printToJobLog(`${await publishReviewComment(text, token, process.env)}\n`);
   } catch (error) {
-    if (!(error instanceof DeployError) || error.problem.code !== 'E_OLD_PLAN') return warnInJob(error);
+    if (!(error instanceof DeployError) || error.problem.code !== 'E_OLD_PLAN') return emitWarningAnnotation(error);
     failJob(problemText(error.problem));
   }
 }
@@ -155,7 +160,7 @@ interface ClusterReview extends ReviewComment {
 export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironment): Promise<ClusterReview> {
   const event = await eventOf(env);
   const base = await baseOf(input, event);
-  const { found, head, before, keys } = await reviewAgainstCommit(base, input);
+  const { found, head, before, keys } = await reviewChangesSinceCommit(base, input);
   const warned = [
     ...(await warnings(input)),
     ...withoutKey(
@@ -184,7 +189,7 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
  * plan, so nothing else would mention it.
  * @param all the clusters in this checkout
  */
-export async function commentsOnRemovedClusters(
+export async function buildRemovedClusterComments(
   all: readonly Pick<ClusterLocation, 'declares' | 'file'>[],
   base: string,
   env: ProcessEnvironment,
@@ -211,7 +216,7 @@ export async function commentsOnRemovedClusters(
  * Returns the pull request comment that says that planning failed; null if the cluster's name cannot be found.
  * @param problem the error that `reviewPullRequest` threw
  */
-export async function commentOnFailedReview(
+export async function buildFailedReviewComment(
   problem: Problem,
   input: ReviewInput,
   env: ProcessEnvironment,
@@ -219,10 +224,10 @@ export async function commentOnFailedReview(
   const event = await eventOf(env);
   const { pull, head: commit } = event;
   const files = [
-    await readTreeAtCommit(process.cwd(), await baseOf(input, event), input.generated).catch(
+    await readGeneratedFilesAtCommit(process.cwd(), await baseOf(input, event), input.generated).catch(
       () => new Map<string, string>(),
     ),
-    await readGeneratedTree(input.generated).then(textsByPathOfTree, () => new Map<string, string>()),
+    await readGeneratedTree(input.generated).then(fileTextsByPath, () => new Map<string, string>()),
   ];
   const declared = await readFile(input.clusterFile, 'utf8').catch(() => '');
   const [cluster] = [...files.map(one => one.get('cluster.json') ?? ''), declared].flatMap(
@@ -246,7 +251,7 @@ const withoutKey = (now: readonly string[], before: readonly string[], knownHost
       ];
 
 async function warnings({ clusterFile, generated }: ReviewInput): Promise<string[]> {
-  const { diagnostics, differences } = await checkGenerated(clusterFile, generated);
+  const { diagnostics, differences } = await diffGeneratedFolder(clusterFile, generated);
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
   if (errors.length > 0) {
     return [
@@ -293,7 +298,7 @@ const headOf = (github: GitHub, pull: number): Promise<string | null> =>
     ({ head }) => head?.sha ?? null,
     error => {
       if (error instanceof DeployError && error.problem.code === 'E_GITHUB_FORBIDDEN') return null;
-      return throwStalePlanCommentError(error);
+      return rethrowAsOutdatedCommentError(error);
     },
   );
 
@@ -310,7 +315,7 @@ interface Event {
  * because the base in the event payload is only as new as the last change to the pull request.
  */
 const baseOf = async (input: Pick<ReviewInput, 'base'>, { head, base }: Event): Promise<string> =>
-  input.base || (await trialMergeBase(process.cwd(), head)) || base;
+  input.base || (await baseOfPullRequestMergeCommit(process.cwd(), head)) || base;
 
 /** @throws DeployError E_INPUT */
 function parsedEvent(saved: string | Uint8Array, file: string) {

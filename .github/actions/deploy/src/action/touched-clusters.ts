@@ -12,7 +12,7 @@ import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../re
  * the last successful run is unknown.
  * @param token may read the runs of the workflow (`actions: read`)
  */
-export async function touchedClusters(
+export async function clustersChangedSinceLastSuccess(
   all: readonly ClusterLocation[],
   token: string | null,
   env: ProcessEnvironment,
@@ -20,14 +20,14 @@ export async function touchedClusters(
   if (all.length < 2 || env['GITHUB_EVENT_NAME'] !== 'push') return all;
   const base = await lastSuccess(token, env);
   const paths = base === null ? null : await changedSince(base);
-  return paths === null ? all : all.filter(cluster => paths.some(path => pathTouchesCluster(path, cluster)));
+  return paths === null ? all : all.filter(cluster => paths.some(path => changedFileAffectsCluster(path, cluster)));
 }
 
 /**
  * Whether a change of this file affects the cluster. Files in .github/, such as host keys, affect every cluster.
  * @param path relative to the repository
  */
-export function pathTouchesCluster(path: string, { folder }: Pick<ClusterLocation, 'folder'>): boolean {
+export function changedFileAffectsCluster(path: string, { folder }: Pick<ClusterLocation, 'folder'>): boolean {
   if (path.startsWith('.github/')) return true;
   if (folder !== null) return path.startsWith(`clusters/${folder}/`);
   return path.startsWith('generated/') || (isClusterFile(path) && !path.startsWith('clusters/'));
@@ -37,7 +37,7 @@ export function pathTouchesCluster(path: string, { folder }: Pick<ClusterLocatio
  * Whether the cluster has backups configured. An unreadable cluster.json counts as yes, so that the backup job runs and
  * reports the error.
  */
-export function declaresBackup({ generated }: Pick<ClusterLocation, 'generated'>): boolean {
+export function hasBackupConfigured({ generated }: Pick<ClusterLocation, 'generated'>): boolean {
   const file = join(generated, 'cluster.json');
   if (!existsSync(file)) return false;
   const { cluster } = readClusterJson(readFileSync(file, 'utf8'));

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { DeployError } from '../base/error.ts';
 import { runProgram } from '../base/run-program.ts';
-import { isFromTemplate, prepareUpdate, workflowPatch } from '../features/install/repository-update.ts';
+import { isUnmigratedTemplateRepository, prepareUpdate, workflowPatch } from '../features/install/repository-update.ts';
 import { type CommitFile, commitToBranch, lastPullRequest } from '../remote/github/branch.ts';
 import {
   createGitHubClient,
@@ -10,9 +10,9 @@ import {
   gitHubApiUrl,
   type ProcessEnvironment,
 } from '../remote/github/client.ts';
-import { reviewAgainstCommit } from '../remote/repository/compare-commits.ts';
+import { reviewChangesSinceCommit } from '../remote/repository/compare-commits.ts';
 import { repositoryClusters } from '../remote/repository/repository-clusters.ts';
-import { updatePullRequestBody, updatePullRequestTitle } from '../report/update-pull-request.ts';
+import { selfUpdatePullRequestBody, selfUpdatePullRequestTitle } from '../report/update-pull-request.ts';
 
 const BRANCH = 'starrocks-ha/update';
 
@@ -21,28 +21,32 @@ const BRANCH = 'starrocks-ha/update';
  * @returns one sentence about it
  * @throws DeployError E_RELEASE, E_GITHUB…
  */
-export async function updatePullRequest(knownHosts: string, token: string, env: ProcessEnvironment): Promise<string> {
+export async function openSelfUpdatePullRequest(
+  knownHosts: string,
+  token: string,
+  env: ProcessEnvironment,
+): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'] ?? '';
   const from = { folder: '.', source: '', sha256: null, mayWriteWorkflows: false };
-  if (isFromTemplate('.'))
+  if (isUnmigratedTemplateRepository('.'))
     return 'This repository was made from the template. To get newer releases, run `starrocks-ha migrate` in it once.';
   const found = await prepareUpdate(from, { ...env, GITHUB_TOKEN: token });
   if (found === null) return 'This repository has the newest release already.';
   try {
     const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
     const last = await lastPullRequest(github, repository.split('/')[0] ?? '', BRANCH);
-    const title = updatePullRequestTitle(found.to);
+    const title = selfUpdatePullRequestTitle(found.to);
     // Somebody closed the pull request for this release, so do not propose the release again.
     if (last?.state === 'closed' && last.title === title)
       return `Pull request #${last.number} was closed, so ${found.to} is left out.`;
     const parent = (await git('rev-parse', 'HEAD')).trim();
     await found.apply();
     const clusters = repositoryClusters('.').map(({ generated }) =>
-      reviewAgainstCommit(parent, { generated, knownHosts }),
+      reviewChangesSinceCommit(parent, { generated, knownHosts }),
     );
     const reviews = (await Promise.all(clusters)).map(compared => compared.found);
     const patches = found.plan.byHand.map(workflowPatch);
-    const body = updatePullRequestBody({ ...found, patches, reviews, base: parent });
+    const body = selfUpdatePullRequestBody({ ...found, patches, reviews, base: parent });
     await commitToBranch(github, { branch: BRANCH, parent, message: title, files: await changedFiles() });
     if (last?.state === 'open') {
       await github.patch(`pulls/${last.number}`, { title, body });

@@ -1,19 +1,19 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
 import { VERBS, type Verb } from '../base/verbs.ts';
-import { newPasswordVariable } from '../features/password/change-password.ts';
+import { newPasswordEnvName } from '../features/password/change-password.ts';
 import { ROOT_USER } from '../planner/world/placement.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
-import { secretValue } from '../remote/repository/secrets.ts';
-import { withNodeStreams } from '../remote/starrocks/cluster-state.ts';
+import { secretWithoutTrailingNewline } from '../remote/repository/secrets.ts';
+import { withStreamsToNodePort } from '../remote/starrocks/cluster-state.ts';
 import { reachableFes } from '../remote/starrocks/leader-session.ts';
 import { isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
-import { askHidden, canAsk } from './ask.ts';
-import { type ClusterAccessOptions, feRoutesOverSsh, openUserPool } from './cluster-access.ts';
+import { canPromptUser, promptForSecret } from './ask.ts';
+import { type ClusterAccessOptions, openSshPoolWithUserKeys, sshTunnelsToFrontends } from './cluster-access.ts';
 
 /** The result of a test login. `new`: the StarRocks user has no password yet. `unknown`: no FE answers. */
 type Verdict = 'right' | 'wrong' | 'new' | 'unknown';
-export type PasswordCheck = (password: string | null) => Promise<Verdict>;
+export type TestLoginWithPassword = (password: string | null) => Promise<Verdict>;
 
 const TRIES = 3;
 
@@ -30,25 +30,28 @@ type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity
 export async function askStarRocksPassword(
   mode: Verb,
   options: Options,
-  attempt?: PasswordCheck,
+  attempt?: TestLoginWithPassword,
 ): Promise<string | null> {
   const known = typed.get(options.generated);
-  if (known !== undefined || !canAsk()) return known ?? null;
+  if (known !== undefined || !canPromptUser()) return known ?? null;
   const { cluster } = await readDesiredState(options.generated);
   const { user = ROOT_USER, password_env: variable } = cluster;
-  if (variable === null || secretValue(process.env[variable]) !== '') return null;
+  if (variable === null || secretWithoutTrailingNewline(process.env[variable]) !== '') return null;
   const verdictOn = attempt ?? (password => checkPassword(password, cluster, options));
   // Do not ask if a login without a password works: the StarRocks user has none yet.
   if (VERBS[mode].setsPassword && (await verdictOn(null)) === 'right') return null;
   const question = `StarRocks password of ${user} on ${cluster.cluster}`;
   for (let left = TRIES; left > 0; left -= 1) {
-    const password = await askHidden(`${question}: `, variable);
+    const password = await promptForSecret(`${question}: `, variable);
     if (!password) return null;
     const verdict = await verdictOn(password);
     // If the cluster has no password yet, a deploy sets the typed one. A typo would lock everybody out, so ask twice.
     const sets = VERBS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
     if (verdict === 'wrong') process.stderr.write('StarRocks does not take this password.\n');
-    else if (sets && (await askHidden('The cluster does not know it yet. Type it again: ', variable)) !== password)
+    else if (
+      sets &&
+      (await promptForSecret('The cluster does not know it yet. Type it again: ', variable)) !== password
+    )
       process.stderr.write('These are two different passwords.\n');
     else {
       typed.set(options.generated, password);
@@ -63,13 +66,14 @@ export async function askNewPassword(generated: string, name: string | undefined
   const { cluster } = await readDesiredState(generated);
   const { user = ROOT_USER, password_env } = cluster;
   if (password_env === null) return null;
-  const variable = name ?? newPasswordVariable(password_env);
+  const variable = name ?? newPasswordEnvName(password_env);
   const known = typed.get(`${generated}\0new`);
-  if (secretValue(process.env[variable]) !== '' || known !== undefined || !canAsk()) return known ?? null;
+  if (secretWithoutTrailingNewline(process.env[variable]) !== '' || known !== undefined || !canPromptUser())
+    return known ?? null;
   for (let left = TRIES; left > 0; left -= 1) {
-    const password = await askHidden(`New StarRocks password of ${user} on ${cluster.cluster}: `, variable);
+    const password = await promptForSecret(`New StarRocks password of ${user} on ${cluster.cluster}: `, variable);
     if (!password) return null;
-    if ((await askHidden('Type it again: ', variable)) === password) {
+    if ((await promptForSecret('Type it again: ', variable)) === password) {
       typed.set(`${generated}\0new`, password);
       return password;
     }
@@ -81,11 +85,11 @@ export async function askNewPassword(generated: string, name: string | undefined
 async function checkPassword(password: string | null, cluster: ClusterJson, options: Options): Promise<Verdict> {
   const { user = ROOT_USER, timeouts, fe_ports } = cluster;
   const timeoutMs = timeouts.query * 1000;
-  const reach = await openUserPool(options, timeouts.ssh);
+  const reach = await openSshPoolWithUserKeys(options, timeouts.ssh);
   try {
-    for (const ask of await reachableFes(feRoutesOverSsh(cluster, reach))) {
+    for (const ask of await reachableFes(sshTunnelsToFrontends(cluster, reach))) {
       try {
-        const { root_open } = await withNodeStreams(ask, fe_ports.query_port, { timeoutMs }, connect =>
+        const { root_open } = await withStreamsToNodePort(ask, fe_ports.query_port, { timeoutMs }, connect =>
           logInToFe({ connect, user, password, timeoutMs }),
         );
         return root_open ? 'new' : 'right';

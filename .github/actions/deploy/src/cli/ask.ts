@@ -8,7 +8,7 @@ const LIMIT_MINUTES = 5;
 const isCiJob = (): boolean => !/^(0|false|no)?$/i.test(process.env['CI'] ?? '');
 
 /** Whether a person can answer prompts: the program runs in a terminal, and not in a CI job. */
-export const canAsk = (): boolean =>
+export const canPromptUser = (): boolean =>
   !isCiJob() && process.stdin.isTTY === true && (process.stderr.isTTY === true || process.stdout.isTTY === true);
 
 type Hide = () => () => void;
@@ -17,7 +17,7 @@ let hide: Hide = () => () => undefined;
 /**
  * Registers the function that hides the progress display during a prompt. It returns a function that shows it again.
  */
-export function hideDuringQuestions(of: Hide): void {
+export function setProgressHiderForPrompts(of: Hide): void {
   hide = of;
 }
 
@@ -35,7 +35,7 @@ export async function askLine(question: string, option = '--yes'): Promise<strin
 }
 
 /** Asks for a secret, without showing what is typed. @returns null if nobody answers */
-export function askHidden(question: string, option: string): Promise<string | null> {
+export function promptForSecret(question: string, option: string): Promise<string | null> {
   const echo = new Writable({ write: (_text, _encoding, done) => done() });
   return readAnswer(question, { option, output: process.stderr, echo, terminal: true });
 }
@@ -54,11 +54,11 @@ export async function askYesNo(question: string, enter: 'yes' | 'no' = 'no'): Pr
 }
 
 /** Asks for confirmation before files are written. Returns true without asking with `--yes`, or without a terminal. */
-export const confirmWriting = async (
+export const confirmFileWrites = async (
   { yes }: { readonly yes?: boolean },
   question: string,
   enter?: 'yes' | 'no',
-): Promise<boolean> => yes === true || !canAsk() || askYesNo(question, enter);
+): Promise<boolean> => yes === true || !canPromptUser() || askYesNo(question, enter);
 
 interface PromptSettings {
   readonly option: string;

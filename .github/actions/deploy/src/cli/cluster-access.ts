@@ -4,19 +4,19 @@ import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
-import { secretValue } from '../remote/repository/secrets.ts';
+import { secretWithoutTrailingNewline } from '../remote/repository/secrets.ts';
 import { ConnectionPool } from '../remote/ssh/connection-pool.ts';
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import type { KnownHosts } from '../remote/ssh/known-hosts.ts';
 import type { SshTarget } from '../remote/ssh/login-failure.ts';
-import type { FeRoutes } from '../remote/starrocks/leader-session.ts';
+import type { FeAddressesAndConnector } from '../remote/starrocks/leader-session.ts';
 import { isPasswordError } from '../remote/starrocks/login.ts';
 import { SqlFailure } from '../remote/starrocks/sql-failure.ts';
-import { surveyMembers } from '../remote/starrocks/survey.ts';
-import { checkAddressesKnown, chosenHosts } from '../run/chosen-hosts.ts';
-import { askHidden, canAsk } from './ask.ts';
+import { readClusterMembersFromFe } from '../remote/starrocks/survey.ts';
+import { rejectUnknownAddresses, selectHostsByAddress } from '../run/chosen-hosts.ts';
+import { canPromptUser, promptForSecret } from './ask.ts';
 import { readProjectAndUserKnownHosts } from './host-keys.ts';
-import { loadUserKeys } from './user-keys.ts';
+import { loadUserSshKeys } from './user-keys.ts';
 
 /** The options that say how to reach a cluster, with or without a cluster.yaml. */
 export interface ClusterAccessOptions {
@@ -54,15 +54,17 @@ export async function findTargetMachines(options: ClusterAccessOptions): Promise
   const wanted = parseHostsOption(options);
   if (options.address === undefined) {
     const { cluster } = await readDesiredState(options.generated);
-    return chosenHosts(cluster, wanted)
+    return selectHostsByAddress(cluster, wanted)
       .filter(({ address, maintenance }) => !maintenance || wanted.includes(address))
       .map(host => ({ host, access: { ...host.ssh, address: host.address } }));
   }
   const { sshUser: user, sshPort: port } = options;
   const where = { ...parseFeAddress(options.address), user: options.user ?? 'root' };
-  const { frontends, backends, compute_nodes } = await withPasswordPrompt(where, access => surveyMembers(access));
+  const { frontends, backends, compute_nodes } = await withPasswordPrompt(where, access =>
+    readClusterMembersFromFe(access),
+  );
   const addresses = [...new Set([...frontends, ...backends, ...compute_nodes].map(({ host }) => host))];
-  checkAddressesKnown(addresses, wanted, 'in that cluster');
+  rejectUnknownAddresses(addresses, wanted, 'in that cluster');
   return addresses
     .filter(address => wanted.length === 0 || wanted.includes(address))
     .map(address => ({
@@ -72,9 +74,9 @@ export async function findTargetMachines(options: ClusterAccessOptions): Promise
 }
 
 /** Returns a pool of SSH connections with the keys of the person at the terminal. */
-export async function openUserPool(options: KeyOptions, limitSeconds = LOGIN_S): Promise<ConnectionPool> {
+export async function openSshPoolWithUserKeys(options: KeyOptions, limitSeconds = LOGIN_S): Promise<ConnectionPool> {
   return new ConnectionPool({
-    credentials: await loadUserKeys(options.identity),
+    credentials: await loadUserSshKeys(options.identity),
     knownHosts: await trustedHostKeys(options),
     counters: newSshCounters(),
     signal: new AbortController().signal,
@@ -90,7 +92,10 @@ export const trustedHostKeys = ({ address, knownHosts }: KeyOptions): Promise<Kn
   address === undefined ? readKnownHosts(knownHosts) : readProjectAndUserKnownHosts(knownHosts);
 
 /** Reaches each FE through the SSH server of its machine. */
-export function feRoutesOverSsh({ hosts, fe_ports }: ClusterJson, reach: ConnectionPool): FeRoutes {
+export function sshTunnelsToFrontends(
+  { hosts, fe_ports }: ClusterJson,
+  reach: ConnectionPool,
+): FeAddressesAndConnector {
   const frontends = new Map(
     hosts.flatMap(({ address, ssh, fe, maintenance }) =>
       fe === null || maintenance ? [] : [[address, { ...ssh, address }] as const],
@@ -155,14 +160,14 @@ export async function withPasswordPrompt<W extends Where, T>(
   work: (access: W & { readonly password: string | null }) => Promise<T>,
   variable = VARIABLE,
 ): Promise<T> {
-  let password = secretValue(process.env[variable]) || null;
+  let password = secretWithoutTrailingNewline(process.env[variable]) || null;
   for (let tried = 0; ; tried += 1) {
     try {
       return await work({ ...where, password });
     } catch (error) {
       if (!isDenied(error)) throw error;
       const question = `StarRocks password of ${where.user} on ${where.host}: `;
-      const typed = tried < TRIES && canAsk() ? await askHidden(question, variable) : null;
+      const typed = tried < TRIES && canPromptUser() ? await promptForSecret(question, variable) : null;
       if (!typed) throw denied(error, variable);
       password = typed;
     }

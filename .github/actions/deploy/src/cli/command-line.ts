@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { tolerateClosedPipe } from '#compiler/command/command-io.ts';
-import { argumentsWithNpmFlags } from '#compiler/command/npm-flags.ts';
+import { processArgsWithSwallowedNpmFlags } from '#compiler/command/npm-flags.ts';
 import { VERSION } from '../base/version.ts';
 import { addClusterNameOption, runForClusters } from './choose-clusters.ts';
-import { addCommand, GROUP_HEADINGS, setExitCode } from './command.ts';
+import { addCommand, GROUP_HEADINGS, runAndSetExitCode } from './command.ts';
 import { COMMANDS } from './command-list.ts';
 
 /** Runs the command that the arguments of this process name, and sets the exit code. */
@@ -23,5 +23,5 @@ export async function runCommandLine(): Promise<void> {
     );
   for (const definition of COMMANDS) addCommand(program, definition);
   addClusterNameOption(program);
-  await setExitCode(() => runForClusters(program, COMMANDS, argumentsWithNpmFlags(program)));
+  await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program)));
 }

@@ -16,7 +16,7 @@ export const GROUP_HEADINGS = {
 export type CommandGroup = keyof typeof GROUP_HEADINGS;
 
 /** A row in the manual's list of commands. */
-export interface ManualRow {
+export interface CommandDocsRow {
   /** The words after `npm run NAME --`, such as `--from ADDRESS`. */
   readonly args?: string;
   /** What the command does, in markdown with links relative to docs/. */
@@ -37,7 +37,7 @@ export interface CommandDefinition {
    * If set, package.json gets the script `npm run NAME`, also in users' repositories, and the manual lists the command
    * with these rows. Commands without it are started with `npm run repair -- NAME`.
    */
-  readonly npmScript?: readonly [ManualRow, ...ManualRow[]];
+  readonly npmScript?: readonly [CommandDocsRow, ...CommandDocsRow[]];
   /**
    * What the command does if the repository has several clusters and none is chosen. By default, it fails and asks for
    * a choice. `each`: it runs once for each cluster, which is only for commands that change no machine. `new`: it
@@ -57,11 +57,11 @@ export function addCommand(program: Command, { name, summary, group, options, ru
   const command = program.command(name, { hidden: group === 'hidden' }).description(summary);
   if (group !== 'hidden') command.helpGroup(GROUP_HEADINGS[group]);
   options?.(command);
-  command.action((...parsed) => setExitCode(() => run(...(parsed as never[]))));
+  command.action((...parsed) => runAndSetExitCode(() => run(...(parsed as never[]))));
 }
 
 /** Runs `work` and sets the exit code. Prints a problem that a person can fix without a stack trace. */
-export async function setExitCode(work: () => number | Promise<number>): Promise<void> {
+export async function runAndSetExitCode(work: () => number | Promise<number>): Promise<void> {
   try {
     process.exitCode = await work();
   } catch (error) {

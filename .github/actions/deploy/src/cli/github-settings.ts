@@ -4,7 +4,7 @@ import { createGitHubClient, type GitHub, GitHubError, type ProcessEnvironment }
 import {
   apiUrlOfServer,
   defaultGitHubServer,
-  exportTokenCommand,
+  ghTokenExportShellCommand,
   isGitHubServer,
   tokenForServer,
 } from '../remote/github/server.ts';
@@ -38,7 +38,7 @@ export async function checkGitHubSettings(
   if (token === null)
     return unknown(
       `no token for ${server} was given, so nothing was checked`,
-      `${exportTokenCommand(server)}; ${byHand}`,
+      `${ghTokenExportShellCommand(server)}; ${byHand}`,
     );
   if (!(await isGitHubServer(server, env)))
     return unknown(

@@ -14,7 +14,7 @@ import {
   sshHostName,
 } from '../remote/ssh/known-hosts.ts';
 import { problemText } from '../report/note-log.ts';
-import { askLine, canAsk } from './ask.ts';
+import { askLine, canPromptUser } from './ask.ts';
 
 export interface SshAddress {
   readonly host: string;
@@ -44,7 +44,7 @@ export async function scanAndConfirmHostKeys<P extends SshAddress>(
   const shown = await Promise.all(asked.map(place => scanHostKey(place, fetch)));
   const keys = shown.flatMap(one => ('key' in one ? [one] : []));
   // Compare with the user's ~/.ssh/known_hosts only in an interactive run. Scripts trust only the project's file.
-  const own = !yes && canAsk() ? await readProjectAndUserKnownHosts('') : [];
+  const own = !yes && canPromptUser() ? await readProjectAndUserKnownHosts('') : [];
   const judged = keys.map(one => ({ ...one, known: matchHostKey(own, one) }));
   for (const { host, port, key, known } of judged)
     process.stdout.write(
@@ -64,7 +64,7 @@ const MATCH_LABELS: Record<HostKeyMatch, string> = {
 
 async function confirmFingerprints(keys: readonly ScannedHostKey[]): Promise<ConfirmedHostKeys['said']> {
   process.stdout.write(`To see the fingerprints on a machine itself, run there: ${fingerprintCommands(keys)}\n`);
-  if (!canAsk()) return 'only shown';
+  if (!canPromptUser()) return 'only shown';
   const which = keys.length === 1 ? 'it' : `all ${keys.length}`;
   const answer = await askLine(`Are these the machines' own fingerprints? Write "yes" to trust ${which}: `);
   return answer?.toLowerCase() === 'yes' ? 'yes' : 'refused';

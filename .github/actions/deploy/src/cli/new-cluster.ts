@@ -8,7 +8,7 @@ import { plural } from '#compiler/diagnostics/wording.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
-import type { NewCluster } from '../features/install/owner-files.ts';
+import type { NewClusterSettings } from '../features/install/owner-files.ts';
 import {
   inspectNewMachineCommand,
   type NewMachineFacts,
@@ -20,10 +20,10 @@ import { newSshCounters } from '../remote/ssh/counters.ts';
 import type { SshCredentials } from '../remote/ssh/credentials.ts';
 import { fetchHostKey } from '../remote/ssh/host-key.ts';
 import type { HostKey } from '../remote/ssh/known-hosts.ts';
-import { askLine, canAsk } from './ask.ts';
+import { askLine, canPromptUser } from './ask.ts';
 import { type ScannedHostKey, scanAndConfirmHostKeys } from './host-keys.ts';
 import { printNotice } from './output.ts';
-import { loadUserKeys } from './user-keys.ts';
+import { loadUserSshKeys } from './user-keys.ts';
 
 export interface NewClusterOptions {
   readonly name?: string;
@@ -36,7 +36,7 @@ export interface NewClusterOptions {
 
 /** A person's answers about a cluster that does not exist yet. */
 export interface NewClusterAnswers {
-  readonly cluster: NewCluster;
+  readonly cluster: NewClusterSettings;
   /** The host keys whose fingerprints the user has confirmed. */
   readonly hostKeys: readonly ScannedHostKey[];
 }
@@ -54,7 +54,7 @@ export async function askForNewCluster(options: NewClusterOptions, folder: strin
   const { typed, hosts } = await askAddresses(options.hosts);
   const common = { name, hosts, version: options.version ?? RECOMMENDED_RELEASE };
   const { sshUser, data } = options;
-  if (!canAsk() || (sshUser !== undefined && data !== undefined))
+  if (!canPromptUser() || (sshUser !== undefined && data !== undefined))
     return {
       cluster: { ...common, ...sshSettings(sshUser ?? 'root'), ...folderOf(data ?? DEFAULT_DATA_FOLDER) },
       hostKeys: [],
@@ -84,7 +84,7 @@ const nameFrom = (folder: string): string =>
     .replace(/^[^a-z]+|-+$/g, '');
 
 async function askRequired(question: string, option: string): Promise<string> {
-  const answer = canAsk() ? await askLine(question, option) : null;
+  const answer = canPromptUser() ? await askLine(question, option) : null;
   if (answer) return answer;
   throw new DeployError({
     code: 'E_INPUT',
@@ -131,7 +131,7 @@ async function keysOf(hosts: readonly string[], port: number): Promise<readonly 
   const places = hosts.map(host => ({ host, port }));
   const { keys, said } = await scanAndConfirmHostKeys(
     places,
-    place => fetchHostKey(place, FIRST_CONTACT_TIMEOUT_S),
+    place => fetchHostKey(place, NEW_MACHINE_SSH_TIMEOUT_S),
     {},
   );
   return said === 'yes' ? keys : [];
@@ -141,12 +141,12 @@ async function keysOf(hosts: readonly string[], port: number): Promise<readonly 
  * Returns the `ssh` section of the new cluster file, if it needs one. Users other than root need sudo: containers write
  * as root.
  */
-const sshSettings = (user: string, more: { readonly port?: number } = {}): Pick<NewCluster, 'ssh'> =>
+const sshSettings = (user: string, more: { readonly port?: number } = {}): Pick<NewClusterSettings, 'ssh'> =>
   user === 'root' && more.port === undefined
     ? {}
     : { ssh: { ...(user === 'root' ? {} : { user, sudo: true as const }), ...more } };
 
-const folderOf = (data: string): Pick<NewCluster, 'deploy_dir'> =>
+const folderOf = (data: string): Pick<NewClusterSettings, 'deploy_dir'> =>
   data === DEFAULT_DATA_FOLDER ? {} : { deploy_dir: data };
 
 function printAccessProblems(user: string, hosts: readonly string[], { machines }: NewMachinesProbe): void {
@@ -164,7 +164,7 @@ function printAccessProblems(user: string, hosts: readonly string[], { machines 
 const gb = (bytes: number): string => `${Math.floor(bytes / 1e9)} GB`;
 
 async function dataFolder({ machines }: NewMachinesProbe): Promise<string> {
-  const disks = commonDisks([...machines.values()]);
+  const disks = disksPresentOnAllMachines([...machines.values()]);
   const free = disks.map(({ mount, free }) => `${mount} ${gb(free)}`).join(', ');
   printNotice(
     `Choose a large disk: to move the data later, a deploy copies all of it.${free === '' ? '' : ` Free on every machine: ${free}.`}`,
@@ -201,7 +201,7 @@ interface Disk {
 }
 
 /** Returns up to four mount points that exist on every machine, the one with the most free space first. */
-export function commonDisks(machines: readonly NewMachineFacts[]): Disk[] {
+export function disksPresentOnAllMachines(machines: readonly NewMachineFacts[]): Disk[] {
   const [first, ...others] = machines;
   return [...(first?.free ?? [])]
     .filter(([mount]) => others.every(({ free }) => free.has(mount)))
@@ -221,7 +221,7 @@ export function suggestDataFolder(disks: readonly Disk[]): string {
 }
 
 /** The timeout for first contacting a new machine. It is short, so that a machine that is off does not delay `init`. */
-export const FIRST_CONTACT_TIMEOUT_S = 8;
+export const NEW_MACHINE_SSH_TIMEOUT_S = 8;
 
 interface SshConfig {
   readonly hostname: string;
@@ -255,7 +255,7 @@ async function resolveSshConfig(host: string): Promise<SshConfig> {
  * @param users the SSH users to try, the most likely first
  */
 async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly string[]): Promise<NewMachinesProbe> {
-  const credentials = await loadUserKeys(undefined).catch(() => null);
+  const credentials = await loadUserSshKeys(undefined).catch(() => null);
   const [first] = keys;
   if (credentials === null || first === undefined) return { user: null, machines: new Map() };
   const wanted = [...users];
@@ -286,9 +286,9 @@ async function probeNewMachine(
       credentials,
       knownHosts: [],
       counters: newSshCounters(),
-      signal: AbortSignal.timeout(2 * FIRST_CONTACT_TIMEOUT_S * 1000),
-      limitSeconds: FIRST_CONTACT_TIMEOUT_S,
-      timeoutMs: FIRST_CONTACT_TIMEOUT_S * 1000,
+      signal: AbortSignal.timeout(2 * NEW_MACHINE_SSH_TIMEOUT_S * 1000),
+      limitSeconds: NEW_MACHINE_SSH_TIMEOUT_S,
+      timeoutMs: NEW_MACHINE_SSH_TIMEOUT_S * 1000,
       maxBytes: 2 ** 20,
     });
     return `${stdout}\n${stderr}`;

@@ -4,7 +4,7 @@ import { splitList } from '../base/split-list.ts';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
 
 /** Refuses an empty value: `--hosts "$HOST"` with an unset variable must not mean all hosts. */
-export function nonEmptyValue(value: string): string {
+export function parseNonEmptyOption(value: string): string {
   if (splitList(value).length > 0) return value;
   throw new InvalidArgumentError(
     'The value is empty. Check for a variable that is not set, or leave the option out to choose all.',
@@ -25,7 +25,7 @@ export const SHARED_OPTIONS = {
     '--identity <file>',
     'private key, or the public half of one in ssh-agent; default: the text in SSH_PRIVATE_KEY, else the keys in ssh-agent and ~/.ssh',
   ],
-  hosts: ['--hosts <addresses>', 'only these hosts, separated by commas', nonEmptyValue],
+  hosts: ['--hosts <addresses>', 'only these hosts, separated by commas', parseNonEmptyOption],
   jsonReport: ['--json', 'the whole report as JSON'],
   details: ['--details', 'everything, and not only one screen; a file or a pipe always gets it'],
   dryRun: ['--dry-run', 'show what would be done and change nothing'],
@@ -56,7 +56,7 @@ export const withReportOptions = (command: Command): Command =>
     .option('--wide', 'the same, with every column of SHOW FRONTENDS and SHOW BACKENDS');
 
 /** Adds the login options of a command that inspects a cluster without a cluster.yaml. */
-export const withInspectionLoginOptions = (command: Command): Command =>
+export const addSqlAndSshLoginOptions = (command: Command): Command =>
   command
     .option('--user <name>', 'StarRocks user; the password is in STARROCKS_PASSWORD, or you are asked', 'root')
     .option('--no-ssh', 'ask only StarRocks, and not the machines')
@@ -66,7 +66,7 @@ export const withInspectionLoginOptions = (command: Command): Command =>
     .option(...SHARED_OPTIONS.identity);
 
 /** Adds the login options that take effect only together with `--address`. */
-export const withAddressLoginOptions = (command: Command): Command =>
+export const addLoginOptionsForAddressFlag = (command: Command): Command =>
   command
     .option('--user <name>', `${USER_OPTION_HELP}; with --address`)
     .option('--ssh-user <name>', 'SSH user of the machines; with --address', 'root')

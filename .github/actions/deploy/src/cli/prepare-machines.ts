@@ -1,16 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { addressRangeText } from '../report/addresses.ts';
-import { hostsToPrepare, proposedFixLines, type SafeFixOnHost, safeFixesOn } from '../report/doctor-report.ts';
+import {
+  type AutoFixableCheck,
+  autoFixableChecksOfHost,
+  hostsToPrepare,
+  proposedFixLines,
+} from '../report/doctor-report.ts';
 import { newNote } from '../report/note.ts';
-import { noteOnScreen } from '../report/note-screen.ts';
+import { renderNoteForTerminal } from '../report/note-screen.ts';
 import type { ExaminedMachine, MachineCheckResults, MachineExaminer } from '../run/examine.ts';
-import { askYesNo, canAsk } from './ask.ts';
+import { askYesNo, canPromptUser } from './ask.ts';
 import { printNotice } from './output.ts';
 
 /** Returns the problems that `doctor --fix` can fix. Skips machines that another run has locked. */
-export const fixableProblems = ({ machines }: MachineCheckResults): SafeFixOnHost[] =>
-  machines.flatMap(({ host, machine, found }) => (machine.lock === null ? safeFixesOn(host.address, found) : []));
+export const fixableProblems = ({ machines }: MachineCheckResults): AutoFixableCheck[] =>
+  machines.flatMap(({ host, machine, found }) =>
+    machine.lock === null ? autoFixableChecksOfHost(host.address, found) : [],
+  );
 
 type Preparer = Pick<MachineExaminer, 'look' | 'make'>;
 
@@ -30,13 +37,14 @@ export async function prepareMachines(
   const machines = plural(hosts.length, 'machine');
   printNotice(`To prepare ${hosts.length === 1 ? hosts[0] : `${machines} (${addressRangeText(hosts)})`}:`);
   for (const line of proposedFixLines(lacking)) printNotice(line);
-  if (!yes && !canAsk()) printNotice('Nothing was changed: nobody can answer here. `--yes` agrees to these changes.');
-  if (!yes && !(canAsk() && (await askYesNo(`Make these changes on ${machines}, as root?`)))) return null;
+  if (!yes && !canPromptUser())
+    printNotice('Nothing was changed: nobody can answer here. `--yes` agrees to these changes.');
+  if (!yes && !(canPromptUser() && (await askYesNo(`Make these changes on ${machines}, as root?`)))) return null;
   printNotice('Working. Packages may take some minutes …');
   const failures = new Map<string, string[]>();
   const done = await Promise.all(seen.machines.map(one => prepareOne(examiner, one, { lacking, failures })));
   const notes = [...failures].map(([message, places]) => newNote({ severity: 'error', places, message }));
-  for (const line of notes.flatMap(note => noteOnScreen(note, 'never'))) printNotice(line);
+  for (const line of notes.flatMap(note => renderNoteForTerminal(note, 'never'))) printNotice(line);
   return examineUntilSettled(examiner, new Set(done.flat()));
 }
 
@@ -50,7 +58,7 @@ const key = (host: string, check: string): string => `${host} ${check}`;
 async function prepareOne(
   examiner: Preparer,
   machine: ExaminedMachine,
-  { lacking, failures }: { readonly lacking: readonly SafeFixOnHost[]; readonly failures: Map<string, string[]> },
+  { lacking, failures }: { readonly lacking: readonly AutoFixableCheck[]; readonly failures: Map<string, string[]> },
 ): Promise<string[]> {
   const { address } = machine.host;
   const done: string[] = [];

@@ -1,18 +1,18 @@
 import { VERBS, type Verb } from '../base/verbs.ts';
-import { runVerb, type VerbInput } from '../features/dispatch.ts';
-import { liveProgress, type ProgressView, plainProgress } from '../report/progress.ts';
-import { runLog } from '../report/run-log.ts';
+import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
+import { createLiveProgressView, createLogProgressView, type ProgressView } from '../report/progress.ts';
+import { renderRunAsPlainText } from '../report/run-log.ts';
 import { type RunReport, reportJson } from '../report/run-report.ts';
-import { confirmationQuestion, runScreen } from '../report/run-screen.ts';
+import { confirmationQuestion, renderRunSummaryScreen } from '../report/run-screen.ts';
 import { type ColourMode, wrapText } from '../report/terminal-text.ts';
-import { hasChanges, isFailedOutcome, isUnreachedHostProblem, wouldDeployPartly } from '../report/verdict.ts';
+import { hasChanges, isFailedOutcome, isUnreachedHostProblem, wouldDeploySomeHostsOnly } from '../report/verdict.ts';
 import { encodeApproval } from '../run/approval.ts';
-import { runReason } from '../run/prepare-run.ts';
+import { requireReasonIfManualRun } from '../run/prepare-run.ts';
 import { trackProgress } from '../run/track-progress.ts';
-import { askLine, askYesNo, canAsk, hideDuringQuestions } from './ask.ts';
+import { askLine, askYesNo, canPromptUser, setProgressHiderForPrompts } from './ask.ts';
 import { askNewPassword, askStarRocksPassword } from './ask-password.ts';
 import { parseHostsOption } from './cluster-access.ts';
-import { loadUserKeys } from './user-keys.ts';
+import { loadUserSshKeys } from './user-keys.ts';
 
 /** Callbacks by which a command customises `confirmAndRun`. */
 interface RunHooks {
@@ -23,8 +23,11 @@ interface RunHooks {
 }
 
 /** Runs `confirmAndRun`, and returns the exit code: 0 for success, 1 for failure, 2 if differences remain. */
-export const runInTerminal = async (mode: Verb, options: TerminalOptions, hooks: RunHooks = {}): Promise<number> =>
-  exitCodeOfReport(await confirmAndRun(mode, options, hooks));
+export const runClusterCommandInTerminal = async (
+  mode: Verb,
+  options: TerminalOptions,
+  hooks: RunHooks = {},
+): Promise<number> => exitCodeOfReport(await confirmAndRun(mode, options, hooks));
 
 /** Shows the plan of a command, asks for confirmation, runs the command, and prints its report. */
 export async function confirmAndRun(mode: Verb, given: TerminalOptions, hooks: RunHooks = {}): Promise<RunReport> {
@@ -55,7 +58,7 @@ export function printReport(report: RunReport, options: TerminalOptions): void {
 async function withReason(mode: Verb, options: TerminalOptions): Promise<TerminalOptions> {
   const { reason = '', dryRun, yes } = options;
   const isMissing = VERBS[mode].needsReason === true && reason.trim() === '';
-  if (!isMissing || dryRun === true || yes === true || !canAsk()) return options;
+  if (!isMissing || dryRun === true || yes === true || !canPromptUser()) return options;
   const typed = await askLine('Why? The record of the run keeps the reason: ', '--reason TEXT');
   return typed ? { ...options, reason: typed } : options;
 }
@@ -63,8 +66,8 @@ async function withReason(mode: Verb, options: TerminalOptions): Promise<Termina
 /** Renders the report: as one screen for a terminal, and in full for a file, a pipe, `--details` or `--wide`. */
 const reportText = (report: RunReport, { details, wide }: TerminalOptions): string =>
   process.stdout.isTTY && details !== true && wide !== true
-    ? runScreen(report, terminalColour())
-    : runLog(report, terminalColour(), {
+    ? renderRunSummaryScreen(report, terminalColour())
+    : renderRunAsPlainText(report, terminalColour(), {
         // A terminal that does not know its size says 0.
         columns: process.stdout.isTTY ? process.stdout.columns || 80 : Number.POSITIVE_INFINITY,
         wide: wide === true,
@@ -77,10 +80,10 @@ type Consent =
 
 /** Shows the plan and asks the user to confirm it. Without a terminal, consent counts as given, so scripts go on. */
 async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks): Promise<Consent> {
-  if (VERBS[mode].question === undefined || options.dryRun === true || options.yes === true || !canAsk())
+  if (VERBS[mode].question === undefined || options.dryRun === true || options.yes === true || !canPromptUser())
     return { given: true, shown: null };
   // This call throws if a required `--reason` is missing. Fail now, and not after the user has confirmed the plan.
-  runReason(await verbInputFromOptions(mode, options), process.env);
+  requireReasonIfManualRun(await runInputFromCliOptions(mode, options), process.env);
   const shown = await (plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true }));
   const refused = isPlanRefused(shown);
   // With nothing to do, no question is needed: the run only verifies the cluster.
@@ -93,7 +96,7 @@ async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks)
 }
 
 export const isPlanRefused = (shown: RunReport): boolean =>
-  !wouldDeployPartly(shown) && !shown.problems.every(isUnreachedHostProblem);
+  !wouldDeploySomeHostsOnly(shown) && !shown.problems.every(isUnreachedHostProblem);
 
 /** Returns the approval that limits the run to the steps that the user saw; '' (no limit) if there is no such plan. */
 const approvalOf = (shown: RunReport | null): string =>
@@ -125,7 +128,7 @@ export interface TerminalOptions {
   /** For `restore`: the table or database to restore. `from` names the backup. */
   readonly what?: string;
   readonly from?: string;
-  readonly task?: VerbInput['task'];
+  readonly task?: ClusterCommandInput['task'];
   /** `backup` and `restore`: only these databases. */
   readonly databases?: string;
   /** `backup`: test a restore of the newest backup, and make no new one. */
@@ -139,7 +142,7 @@ export const terminalColour = (): ColourMode => (process.stdout.isTTY && !proces
 /** Runs a command on the cluster and shows its progress on standard error. Ctrl-C cancels the run cleanly. */
 export async function runWithProgress(mode: Verb, options: TerminalOptions, approved = ''): Promise<RunReport> {
   const view = progressView(terminalColour());
-  hideDuringQuestions(() => view.hide());
+  setProgressHiderForPrompts(() => view.hide());
   const ticking = setInterval(() => view.tick(), FRAMES_MS);
   const cancel = new AbortController();
   const stop = () => {
@@ -149,26 +152,30 @@ export async function runWithProgress(mode: Verb, options: TerminalOptions, appr
   process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
     const input = {
-      ...(await verbInputFromOptions(mode, options)),
+      ...(await runInputFromCliOptions(mode, options)),
       approved,
       password: await askStarRocksPassword(mode, options),
     };
-    return await runVerb(input, { env: process.env, onProgress: trackProgress(view), signal: cancel.signal });
+    return await dispatchClusterCommand(input, {
+      env: process.env,
+      onProgress: trackProgress(view),
+      signal: cancel.signal,
+    });
   } finally {
-    hideDuringQuestions(() => () => undefined);
+    setProgressHiderForPrompts(() => () => undefined);
     view.done();
     clearInterval(ticking);
     process.removeListener('SIGINT', stop).removeListener('SIGTERM', stop);
   }
 }
 
-export async function verbInputFromOptions(mode: Verb, options: TerminalOptions): Promise<VerbInput> {
+export async function runInputFromCliOptions(mode: Verb, options: TerminalOptions): Promise<ClusterCommandInput> {
   return {
     mode,
     generated: options.generated,
     clusterFile: options.cluster,
     knownHosts: options.knownHosts,
-    credentials: await loadUserKeys(options.identity),
+    credentials: await loadUserSshKeys(options.identity),
     password: null,
     token: null,
     hosts: parseHostsOption(options),
@@ -198,8 +205,8 @@ export const exitCodeOfReport = ({ outcome }: RunReport): number =>
 function progressView(colour: ColourMode): ProgressView {
   const { stderr } = process;
   const write = (text: string) => void stderr.write(text);
-  if (!stderr.isTTY) return plainProgress({ write });
+  if (!stderr.isTTY) return createLogProgressView({ write });
   // A terminal of unknown size reports 0.
   const size = () => ({ columns: stderr.columns || 80, rows: stderr.rows || 24 });
-  return liveProgress({ write, size, now: () => performance.now(), colour });
+  return createLiveProgressView({ write, size, now: () => performance.now(), colour });
 }

@@ -3,11 +3,11 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { DeployError } from '../base/error.ts';
-import { Keyring, SSH_CONFIG_NOT_READ_HINT, unusableKeysNote } from '../remote/ssh/credentials.ts';
+import { Keyring, SSH_CONFIG_NOT_READ_HINT, unsupportedSshKeysSentence } from '../remote/ssh/credentials.ts';
 import { keyTypeOf } from '../remote/ssh/known-hosts.ts';
-import { agentKey, FileKey, isSupportedKey, listAgentKeys } from '../remote/ssh/own-key.ts';
+import { isSupportedKey, listAgentKeys, loginKeyFromSshAgent, PrivateKeyFile } from '../remote/ssh/own-key.ts';
 import { needsPassphrase, publicKeyOf, readPrivateKey } from '../remote/ssh/private-key.ts';
-import { askHidden, canAsk } from './ask.ts';
+import { canPromptUser, promptForSecret } from './ask.ts';
 
 /** The default file names of ssh-keygen. */
 const DEFAULTS = ['id_ed25519', 'id_ecdsa', 'id_rsa'];
@@ -19,7 +19,7 @@ let last: { readonly identity: string | undefined; readonly keys: Promise<Keyrin
  * and in ~/.ssh. Later calls return the same keys, so the person types a passphrase once.
  * @throws DeployError E_NO_KEY, E_KEY_FORMAT
  */
-export function loadUserKeys(identity: string | undefined): Promise<Keyring> {
+export function loadUserSshKeys(identity: string | undefined): Promise<Keyring> {
   if (last === null || last.identity !== identity) last = { identity, keys: findKeys(identity) };
   return last.keys;
 }
@@ -49,7 +49,7 @@ async function loadIdentity(file: string, { socket, keys }: Agent): Promise<Keyr
   const publicKey = publicKeyOf(text) ?? (await publicFile(file)) ?? publicLine(text);
   const held = keys.find(key => publicKey?.equals(key) === true && isSupportedKey(key));
   const locked = publicLine(text) !== null || needsPassphrase(text, null);
-  const key = held !== undefined && locked ? agentKey(socket, held) : await unlockKey(text, file);
+  const key = held !== undefined && locked ? loginKeyFromSshAgent(socket, held) : await unlockKey(text, file);
   return new Keyring([key], unsupportedKeysBeside([file]));
 }
 
@@ -60,8 +60,8 @@ async function loadIdentity(file: string, { socket, keys }: Agent): Promise<Keyr
 async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
   const paths = DEFAULTS.map(name => join(homedir(), '.ssh', name));
   const read = await Promise.all(paths.map(path => fileKey(path).catch((error: unknown) => error)));
-  const files = read.filter(one => one instanceof FileKey);
-  const holds = (own: FileKey, key: Buffer) => own.publicKey?.equals(key) === true;
+  const files = read.filter(one => one instanceof PrivateKeyFile);
+  const holds = (own: PrivateKeyFile, key: Buffer) => own.publicKey?.equals(key) === true;
   const usable = keys.filter(isSupportedKey);
   // Read the .pub files too: an agent that stores private keys itself leaves only the public key in ~/.ssh.
   const publicKeys = await Promise.all(paths.map(publicFile));
@@ -69,7 +69,7 @@ async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
     [...publicKeys, ...files.map(file => file.publicKey)].some(own => own?.equals(key)),
   );
   const ordered = [
-    ...[...inBoth, ...usable.filter(key => !inBoth.includes(key))].map(key => agentKey(socket, key)),
+    ...[...inBoth, ...usable.filter(key => !inBoth.includes(key))].map(key => loginKeyFromSshAgent(socket, key)),
     ...files
       .filter(file => !usable.some(key => holds(file, key)))
       // Try key files with an unknown public key last, because offering one means asking for its passphrase first.
@@ -84,18 +84,18 @@ async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
   throw (
     damaged ??
     noKey(
-      `No SSH key was found: SSH_PRIVATE_KEY is empty, ssh-agent offers no key, and ~/.ssh has no id_ed25519, id_ecdsa or id_rsa.${unusableKeysNote(unusable)}`,
+      `No SSH key was found: SSH_PRIVATE_KEY is empty, ssh-agent offers no key, and ~/.ssh has no id_ed25519, id_ecdsa or id_rsa.${unsupportedSshKeysSentence(unusable)}`,
     )
   );
 }
 
 /** Reads a private key file; null if it does not exist. @throws DeployError E_KEY_FORMAT, E_NO_KEY */
-async function fileKey(path: string): Promise<FileKey | null> {
+async function fileKey(path: string): Promise<PrivateKeyFile | null> {
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;
     throw noKey(`The private key ${path} cannot be read: ${error.code ?? error}.`);
   });
-  return text === null ? null : new FileKey(path, text, await publicFile(path), () => passphraseOf(text, path));
+  return text === null ? null : new PrivateKeyFile(path, text, await publicFile(path), () => passphraseOf(text, path));
 }
 
 const publicFile = (path: string): Promise<Buffer | null> =>
@@ -137,8 +137,8 @@ const noKey = (message: string): DeployError =>
  * tried.
  * @throws DeployError E_KEY_FORMAT
  */
-async function unlockKey(text: string, source: string): Promise<FileKey> {
-  const key = new FileKey(source, text, null, () => passphraseOf(text, source));
+async function unlockKey(text: string, source: string): Promise<PrivateKeyFile> {
+  const key = new PrivateKeyFile(source, text, null, () => passphraseOf(text, source));
   if (key.state === 'locked') await key.unlock();
   if (key.state === 'closed') readPrivateKey(text, process.env['SSH_PASSPHRASE'] || null);
   return key;
@@ -150,8 +150,8 @@ const TRIES = 3;
 async function passphraseOf(key: string, source: string): Promise<string | null> {
   let passphrase = process.env['SSH_PASSPHRASE'] || null;
   for (let tried = 0; needsPassphrase(key, passphrase); tried += 1) {
-    if (tried === TRIES || !canAsk()) return null;
-    passphrase = await askHidden(`Passphrase of ${source}: `, 'SSH_PASSPHRASE');
+    if (tried === TRIES || !canPromptUser()) return null;
+    passphrase = await promptForSecret(`Passphrase of ${source}: `, 'SSH_PASSPHRASE');
     if (!passphrase) return null;
   }
   return passphrase;

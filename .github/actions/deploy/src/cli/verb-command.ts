@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
 import { VERBS, type Verb } from '../base/verbs.ts';
 import type { CommandDefinition } from './command.ts';
-import { nonEmptyValue, SHARED_OPTIONS, timeoutsOption, withReportOptions } from './options.ts';
-import { runInTerminal, type TerminalOptions } from './run-in-terminal.ts';
+import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withReportOptions } from './options.ts';
+import { runClusterCommandInTerminal, type TerminalOptions } from './run-in-terminal.ts';
 
 type OwnParts = Pick<CommandDefinition, 'group'> & Partial<Pick<CommandDefinition, 'npmScript' | 'options' | 'run'>>;
 
@@ -10,14 +10,14 @@ type OwnParts = Pick<CommandDefinition, 'group'> & Partial<Pick<CommandDefinitio
  * Defines the CLI command for one of the cluster operations in `VERBS`, such as `deploy` or `status`. The command gets
  * the standard options and action, unless `own` overrides them.
  */
-export function verbCommand(verb: Verb, own: OwnParts): CommandDefinition {
+export function defineClusterCommand(verb: Verb, own: OwnParts): CommandDefinition {
   const { does: summary, kind } = VERBS[verb];
   if (kind === 'change')
     return {
       name: verb,
       summary,
-      options: withChangeOptions,
-      run: (options: TerminalOptions) => runInTerminal(verb, options),
+      options: addMutatingCommandOptions,
+      run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, options),
       ...own,
     };
   return {
@@ -26,13 +26,13 @@ export function verbCommand(verb: Verb, own: OwnParts): CommandDefinition {
     clusters: 'each',
     options: command =>
       withReportOptions(command).addOption(new Option('--dry-run', 'changes nothing as it is').hideHelp()),
-    run: (options: TerminalOptions) => runInTerminal(verb, { ...options, dryRun: false }),
+    run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, { ...options, dryRun: false }),
     ...own,
   };
 }
 
 /** Adds the standard options of a command that changes machines, such as `--dry-run` and `--yes`. */
-export const withChangeOptions = (command: Command): Command =>
+export const addMutatingCommandOptions = (command: Command): Command =>
   withReportOptions(command)
     .option(...SHARED_OPTIONS.dryRun)
     .option(...SHARED_OPTIONS.yes)
@@ -41,6 +41,6 @@ export const withChangeOptions = (command: Command): Command =>
     .option(
       '--service <name>',
       'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …',
-      nonEmptyValue,
+      parseNonEmptyOption,
     )
     .option(...SHARED_OPTIONS.reason);

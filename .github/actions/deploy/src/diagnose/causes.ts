@@ -1,39 +1,44 @@
 import { CLOCK_MATCHES_FRONTENDS } from '../planner/conditions/clock.ts';
-import { type Condition, fixOf, fixText } from '../planner/conditions/condition.ts';
+import { fixForCondition, formatFixAdvice, type MachineCondition } from '../planner/conditions/condition.ts';
 import { META_DISK_HAS_SPACE, STORAGE_DISKS_HAVE_SPACE } from '../planner/conditions/disks.ts';
 import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../planner/conditions/docker.ts';
 import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware.ts';
-import { REACHES_OTHER_MACHINES, REVERSE_LOOKUP_ANSWERS } from '../planner/conditions/network.ts';
+import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
-import { hasLostData, isContainerRunning, lostFolders, runsWithoutData } from '../planner/world/cluster-view.ts';
+import {
+  emptiedStorageFolders,
+  hasLostData,
+  isContainerRunning,
+  isRunningWithLostData,
+} from '../planner/world/cluster-view.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
 import {
-  addressMismatch,
-  answerTimedOut,
+  addressMismatchSymptom,
+  answerFromOtherClusterSymptom,
   anySymptom,
-  blockedRoutes,
-  clusterIdMismatch,
-  containerStopped,
-  crashLoop,
+  blockedConnectionsSymptom,
+  clusterIdMismatchSymptom,
+  containerStoppedSymptom,
+  crashLoopSymptom,
   dockerErrorSymptom,
   errMsgColumnSymptom,
   failedConditionSymptom,
-  foreignClusterSymptom,
-  fullDockerDisk,
-  fullStorageDisk,
-  illegalInstruction,
+  fullDockerDiskSymptom,
+  fullStorageDiskSymptom,
+  healthCheckTimeoutSymptom,
+  illegalInstructionSymptom,
   logLineSymptom,
-  lostQuorum,
-  outOfMemory,
+  lostQuorumSymptom,
+  outOfMemorySymptom,
+  portInUseSymptom,
   portNotListeningSymptom,
   refusedConnectionSymptom,
   type Symptom,
   stackTraceSymptom,
+  stillWaitingLogSymptom,
   symptomOnlyForNodeKind,
-  takenPort,
-  waitingLogLineSymptom,
-  wrongFeHost,
+  wrongFeHostSymptom,
 } from './symptoms.ts';
 
 /** A known reason why a node is unhealthy: how to recognise it, how to explain it, and what the user should do. */
@@ -49,7 +54,7 @@ export interface KnownCause {
  * and fix as the `doctor` command and a deploy.
  */
 const causeFromCondition = (
-  condition: Condition,
+  condition: MachineCondition,
   code: KnownCause['code'],
   recognise: Symptom,
   cause = condition.why,
@@ -59,11 +64,12 @@ const causeFromCondition = (
   cause,
   todo: evidence => {
     const examined = machineEvidenceOf(evidence);
-    return examined === null ? 'Run `npm run doctor`.' : fixText(fixOf(condition, examined));
+    return examined === null ? 'Run `npm run doctor`.' : formatFixAdvice(fixForCondition(condition, examined));
   },
 });
 
-const emptyFolders: Symptom = ({ node }) => (hasLostData(node) ? `${lostFolders(node).join(' and ')} is empty` : null);
+const emptyFolders: Symptom = ({ node }) =>
+  hasLostData(node) ? `${emptiedStorageFolders(node).join(' and ')} is empty` : null;
 
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
@@ -104,13 +110,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   causeFromCondition(
     HAS_ENOUGH_MEMORY,
     'D_OOM',
-    outOfMemory,
+    outOfMemorySymptom,
     'The kernel killed it: the machine, or its container, ran out of memory.',
   ),
   causeFromCondition(
     HAS_AVX2,
     'D_NO_AVX2',
-    symptomOnlyForNodeKind('be', anySymptom(failedConditionSymptom(HAS_AVX2), illegalInstruction)),
+    symptomOnlyForNodeKind('be', anySymptom(failedConditionSymptom(HAS_AVX2), illegalInstructionSymptom)),
   ),
   {
     code: 'D_OTHER_PROCESSOR',
@@ -122,7 +128,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     PORTS_ARE_FREE,
     'D_PORT_TAKEN',
     anySymptom(
-      takenPort,
+      portInUseSymptom,
       logLineSymptom(/Fail to listen \S+:\d+/),
       // `dint not start correctlr` is no typo of ours: StarRocks 4 spells it so.
       logLineSymptom(
@@ -159,7 +165,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       'be',
       anySymptom(
         logLineSymptom(/No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i),
-        fullStorageDisk,
+        fullStorageDiskSymptom,
       ),
     ),
     'A storage disk of the BE is full.',
@@ -170,7 +176,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     cause: 'The BE cannot write to a storage folder: its disk is full, read-only or broken.',
     todo: 'Look at that disk with `df -h` and `dmesg` on the machine.',
   },
-  causeFromCondition(DOCKER_HAS_SPACE, 'D_ENGINE_DISK', fullDockerDisk),
+  causeFromCondition(DOCKER_HAS_SPACE, 'D_ENGINE_DISK', fullDockerDiskSymptom),
   {
     code: 'D_CONF',
     recognise: anySymptom(
@@ -179,7 +185,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
       // A fallback: this general error follows the more useful log line that names the wrong key.
       logLineSymptom(/error read config file/),
-      waitingLogLineSymptom(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
+      stillWaitingLogSymptom(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
     ),
     cause: 'The process does not understand a line of its conf.',
     todo: 'Correct `fe_conf` or `be_conf` in cluster.yaml.',
@@ -213,7 +219,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         logLineSymptom(
           /bdb dir is empty|role file and version file must both exist|DatabaseNotFoundException.*_jeRepGroupDB/i,
         ),
-        waitingLogLineSymptom(/NOT STARTED: .*(?:is incomplete|cannot be trusted)/),
+        stillWaitingLogSymptom(/NOT STARTED: .*(?:is incomplete|cannot be trusted)/),
       ),
     ),
     cause: 'Its metadata is incomplete: a join was interrupted, or files were lost.',
@@ -239,16 +245,16 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_DATA_LOST',
-    recognise: evidence => (runsWithoutData(evidence.node) ? emptyFolders(evidence) : null),
+    recognise: evidence => (isRunningWithLostData(evidence.node) ? emptyFolders(evidence) : null),
     cause: 'It runs without the data that it had in a folder, so queries that read there may fail.',
     todo: 'If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.',
   },
   {
     code: 'D_DATA_LOST',
     recognise: evidence =>
-      runsWithoutData(evidence.node)
+      isRunningWithLostData(evidence.node)
         ? null
-        : anySymptom(waitingLogLineSymptom(/NOT STARTED: .*Is its disk mounted\?/), emptyFolders)(evidence),
+        : anySymptom(stillWaitingLogSymptom(/NOT STARTED: .*Is its disk mounted\?/), emptyFolders)(evidence),
     cause: 'It was part of this cluster, but a data folder of it is empty now.',
     todo: 'If a disk is not mounted, mount it and restart the container. If the data is lost for good, deploy: the node starts without that data where the other nodes have it, and otherwise the deploy says what to do.',
   },
@@ -272,7 +278,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     recognise: anySymptom(
       symptomOnlyForNodeKind('fe', errMsgColumnSymptom(/invalid parameter|invalid cluster id/i)),
       symptomOnlyForNodeKind('be', errMsgColumnSymptom(/Out-dated epoch/i)),
-      foreignClusterSymptom,
+      answerFromOtherClusterSymptom,
     ),
     cause:
       'Two clusters exist: an FE of this one was once started with empty metadata and no helper, and founded its own.',
@@ -285,8 +291,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(
         /Unmatched cluster id|cluster id is not equal with helper node|multiple cluster ids is not equal/i,
       ),
-      waitingLogLineSymptom(/NOT STARTED: .*belongs to another cluster/),
-      clusterIdMismatch,
+      stillWaitingLogSymptom(/NOT STARTED: .*belongs to another cluster/),
+      clusterIdMismatchSymptom,
     ),
     cause: 'Its data belongs to another cluster.',
     todo: 'Check that disk and machine are the right ones. If nobody needs that data, move the folder aside by hand and deploy.',
@@ -310,7 +316,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(
         /FE saved address not match backend address|Unmatched backend ip|invalid client host|priority_networks does not include the current IP address/i,
       ),
-      addressMismatch,
+      addressMismatchSymptom,
     ),
     cause: 'It uses another address of the machine than the one it is registered with.',
     todo: 'Run `ip address` on that machine: the address in cluster.yaml must be on one of its interfaces.',
@@ -345,10 +351,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     ),
   ),
   causeFromCondition(
-    REVERSE_LOOKUP_ANSWERS,
+    REVERSE_DNS_RESPONDS,
     'D_REVERSE_LOOKUP',
     symptomOnlyForNodeKind('fe', evidence =>
-      isContainerRunning(evidence.node) ? failedConditionSymptom(REVERSE_LOOKUP_ANSWERS)(evidence) : null,
+      isContainerRunning(evidence.node) ? failedConditionSymptom(REVERSE_DNS_RESPONDS)(evidence) : null,
     ),
   ),
   // --- Causes that keep an FE from joining the cluster or from keeping a majority
@@ -356,7 +362,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_QUORUM_LOST',
     recognise: symptomOnlyForNodeKind(
       'fe',
-      anySymptom(lostQuorum, evidence =>
+      anySymptom(lostQuorumSymptom, evidence =>
         evidence.v.rows === null ? logLineSymptom(/InsufficientReplicasException/)(evidence) : null,
       ),
     ),
@@ -369,7 +375,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     cause: 'It lost the leadership. An FE exits then, and Docker restarts it.',
     todo: 'Look again in a minute. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.',
   },
-  causeFromCondition(REACHES_OTHER_MACHINES, 'D_BLOCKED', blockedRoutes),
+  causeFromCondition(REACHES_OTHER_MACHINES, 'D_BLOCKED', blockedConnectionsSymptom),
   {
     code: 'D_NO_ROUTE',
     recognise: evidence =>
@@ -380,7 +386,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_WAITS_TO_BE_ADDED',
     recognise: anySymptom(
-      waitingLogLineSymptom(/current node is not added to the group\. please add it first|must register/i),
+      stillWaitingLogSymptom(/current node is not added to the group\. please add it first|must register/i),
       ({ node, v }) =>
         node.row === null && v.rows !== null && isContainerRunning(node)
           ? 'it runs, but has no row in SHOW FRONTENDS or SHOW BACKENDS'
@@ -398,7 +404,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
           /bad environment|helper (?:host|node).*not in local|Do not specify the helper node to FE itself/i,
         ),
         stackTraceSymptom('IllegalStateException', 'getClusterIdAndRoleOnStartup'),
-        waitingLogLineSymptom(/failed to get fe node type from helper/i),
+        stillWaitingLogSymptom(/failed to get fe node type from helper/i),
       ),
     ),
     cause: 'Its helper is not an FE of this cluster, is down, or is missing from its own metadata.',
@@ -408,7 +414,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_LEADER_NOT_UP',
     recognise: symptomOnlyForNodeKind(
       'fe',
-      waitingLogLineSymptom(
+      stillWaitingLogSymptom(
         /waiting for an FE of the cluster, .*: (?!no other FE)|no FE of the cluster answered within/,
       ),
     ),
@@ -424,7 +430,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   // --- a BE cannot register
   {
     code: 'D_WRONG_FE_HOST',
-    recognise: symptomOnlyForNodeKind('be', wrongFeHost),
+    recognise: symptomOnlyForNodeKind('be', wrongFeHostSymptom),
     cause: 'FE_HOST or FE_QUERY_PORT in its starrocks-be.env names no FE of this cluster.',
     todo: 'Deploy: it puts the compiled file back; files on a machine are never edited by hand.',
   },
@@ -432,7 +438,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_FE_NOT_READY',
     recognise: symptomOnlyForNodeKind(
       'be',
-      waitingLogLineSymptom(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
+      stillWaitingLogSymptom(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
     ),
     cause: 'The BE waits for an FE to register it, and no FE answers.',
     todo: 'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
@@ -452,19 +458,19 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_CRASHES',
-    recognise: crashLoop,
+    recognise: crashLoopSymptom,
     cause: 'The process exits soon after each start.',
     todo: 'Read its log (`logs`): the first ERROR before the end is the reason.',
   },
   {
     code: 'D_SLOW',
-    recognise: answerTimedOut,
+    recognise: healthCheckTimeoutSymptom,
     cause: 'The node did not answer in time: it is busy, waits for a machine that is off, or hangs.',
     todo: 'Look again in a minute. If it stays silent, read its `logs`, and restart it.',
   },
   {
     code: 'D_STOPPED',
-    recognise: containerStopped,
+    recognise: containerStoppedSymptom,
     cause: 'Somebody stopped it, or the machine was restarted while it was stopped.',
     todo: 'Run `npm run repair -- start`, or deploy.',
   },

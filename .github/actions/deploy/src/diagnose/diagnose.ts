@@ -2,7 +2,12 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
-import { type Condition, evaluateCondition, fixText, type MachineEvidence } from '../planner/conditions/condition.ts';
+import {
+  evaluateCondition,
+  formatFixAdvice,
+  type MachineCheckInput,
+  type MachineCondition,
+} from '../planner/conditions/condition.ts';
 import { DOCKER_WORKS } from '../planner/conditions/docker.ts';
 import {
   describeBlockedRoute,
@@ -13,16 +18,21 @@ import {
   SSH_FORWARDING_FIX,
   SSH_FORWARDS_PORTS,
 } from '../planner/conditions/network.ts';
-import { type ClusterNode, type ClusterView, neverRan, readOnlyView } from '../planner/world/cluster-view.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  readOnlyView,
+  wasNodeNeverDeployed,
+} from '../planner/world/cluster-view.ts';
 import { memberEndpoint } from '../planner/world/rows.ts';
 import { type UndeclaredMember, undeclaredMembers } from '../planner/world/strangers.ts';
-import type { Known, ObservedMachine, World } from '../planner/world/world.ts';
+import type { KnownOrUnknown, ObservedMachine, World } from '../planner/world/world.ts';
 import type { ProbeAnswer } from '../remote/machine/probe.ts';
 import { KNOWN_CAUSES } from './causes.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { collectNodeEvidence, type NodeEvidence, unhealthyNodes } from './evidence.ts';
 import { firstLogError } from './logs.ts';
-import { containerStopped, crashesOnItsOwn } from './symptoms.ts';
+import { containerStoppedSymptom, isInPersistentCrashLoop } from './symptoms.ts';
 
 /** The most causes to report for one node. More would only confuse the reader. */
 const PER_NODE = 3;
@@ -40,7 +50,7 @@ export function diagnoseCluster(
 ): Diagnosis[] {
   const v = readOnlyView(desired, world);
   const declared = [...v.frontends, ...v.backends];
-  if (declared.length > 0 && declared.every(neverRan)) return [{ node: 'cluster', ...NOT_DEPLOYED }];
+  if (declared.length > 0 && declared.every(wasNodeNeverDeployed)) return [{ node: 'cluster', ...NOT_DEPLOYED }];
   const machines = desired.hosts.flatMap(host =>
     host.maintenance ? [] : (diagnoseMachine(host, v, world.hosts[host.address]) ?? []),
   );
@@ -52,7 +62,7 @@ export function diagnoseCluster(
     .map(node => collectNodeEvidence(v, node, answers));
   const all = sick.flatMap(evidence => diagnoseNode(evidence, changes.get(evidence.node.key)));
   // While no FE leads, a follower that crashes on its own explains why the other nodes wait.
-  const isExplained = v.rows === null && sick.some(one => crashesOnItsOwn(one) && isFollower(one.node));
+  const isExplained = v.rows === null && sick.some(one => isInPersistentCrashLoop(one) && isFollower(one.node));
   const nodes = isExplained ? all.filter(({ code }) => !CONSEQUENCES.has(code)) : all;
   return [...machines, ...named.map(diagnoseRenamedRow), ...nodes, ...diagnoseBlockedRoutes(v, answers, nodes)];
 }
@@ -100,7 +110,7 @@ function diagnoseBlockedRoutes(
       node,
       code: 'D_BLOCKED',
       cause: REACHES_OTHER_MACHINES.why,
-      todo: fixText(OPEN_PORTS_FIX),
+      todo: formatFixAdvice(OPEN_PORTS_FIX),
       seen: shortenText(seen.join(', '), 300),
     };
   });
@@ -134,7 +144,7 @@ export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string):
  */
 function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const { node } = evidence;
-  if (neverRan(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
+  if (wasNodeNeverDeployed(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
   const found = KNOWN_CAUSES.flatMap(({ code, recognise, cause, todo }): Diagnosis[] => {
     const seen = recognise(evidence);
     if (seen === null) return [];
@@ -142,8 +152,8 @@ function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   });
   const own = found.filter(({ code }) => !CONSEQUENCES.has(code)).slice(0, PER_NODE);
   // A node that is stopped waits for nobody.
-  if (containerStopped(evidence) !== null) return own;
-  if (!crashesOnItsOwn(evidence)) return found.length > 0 ? found.slice(0, PER_NODE) : [unknownCause(evidence)];
+  if (containerStoppedSymptom(evidence) !== null) return own;
+  if (!isInPersistentCrashLoop(evidence)) return found.length > 0 ? found.slice(0, PER_NODE) : [unknownCause(evidence)];
   return change === undefined ? own : own.map(one => afterChange(one, change));
 }
 
@@ -227,7 +237,7 @@ const UNREACHED: readonly UnreachedCause[] = [
     sign: /forwards no ports/,
     code: 'D_NO_FORWARDING',
     cause: SSH_FORWARDS_PORTS.why,
-    todo: fixText(SSH_FORWARDING_FIX),
+    todo: formatFixAdvice(SSH_FORWARDING_FIX),
   },
   {
     sign: /^sudo on /,
@@ -253,7 +263,7 @@ const SILENT: Omit<UnreachedCause, 'sign'> = {
  * Requirements on a machine without which none of its nodes can be inspected, each with its diagnosis code. The first
  * one that the machine fails is reported.
  */
-const HIDING: readonly (readonly [Diagnosis['code'], Condition])[] = [
+const HIDING: readonly (readonly [Diagnosis['code'], MachineCondition])[] = [
   ['D_OTHER_CLUSTER', NOT_IN_OTHER_CLUSTER],
   ['D_PERMISSION', HAS_ROOT_RIGHTS],
   ['D_DOCKER', DOCKER_WORKS],
@@ -262,8 +272,8 @@ const HIDING: readonly (readonly [Diagnosis['code'], Condition])[] = [
 /** Returns the reason why nobody can check the nodes of a machine; null if nothing prevents it. */
 function diagnoseMachine(
   host: CompiledHost,
-  fleet: MachineEvidence['fleet'],
-  answer: Known<ObservedMachine> | undefined,
+  fleet: MachineCheckInput['fleet'],
+  answer: KnownOrUnknown<ObservedMachine> | undefined,
 ): Diagnosis | null {
   const { address: node } = host;
   if (answer?.known !== true) {
@@ -281,7 +291,7 @@ function diagnoseMachine(
       code,
       seen: (condition.wrong(examined) || '').slice(0, 300),
       cause: condition.why,
-      todo: fixText(found),
+      todo: formatFixAdvice(found),
     };
   }
   return null;

@@ -2,12 +2,12 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { beServiceName } from '#compiler/emit/service-folders.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
-import type { ConnectResult, MachineEvidence } from '../planner/conditions/condition.ts';
-import { type Route, routesBetweenNodes, routesTo } from '../planner/conditions/network.ts';
+import type { ConnectResult, MachineCheckInput } from '../planner/conditions/condition.ts';
+import { type Route, routesBetweenNodes, routesToPorts } from '../planner/conditions/network.ts';
 import {
   type ClusterNode,
   type ClusterView,
-  EMPTY_RUN_MEMORY,
+  EMPTY_RUN_PROGRESS,
   hasLostData,
   isNodeUp,
   readOnlyView,
@@ -15,7 +15,7 @@ import {
 import { allServicesOf } from '../planner/world/placement.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/probe.ts';
-import { cleanLogLines, linesAfterLast, linesSinceLastUp } from './logs.ts';
+import { cleanLogLines, linesAfterLastMatch, linesSinceLastSuccessfulStart } from './logs.ts';
 
 /** Everything that is known about one unhealthy node. */
 export interface NodeEvidence {
@@ -44,8 +44,8 @@ export function collectNodeEvidence(
   const lines = relevantLogs((answer?.logs ?? []).filter(log => log.name.startsWith(`${node.service.name}/`))).map(
     log =>
       log.name.endsWith('.out')
-        ? linesAfterLast(STARTS, cleanLogLines(log.text))
-        : linesSinceLastUp(cleanLogLines(log.text)),
+        ? linesAfterLastMatch(STARTS, cleanLogLines(log.text))
+        : linesSinceLastSuccessfulStart(cleanLogLines(log.text)),
   );
   return {
     v,
@@ -53,7 +53,7 @@ export function collectNodeEvidence(
     error: shortenText(node.row?.err_msg ?? '', 300),
     answer,
     log: lines.flat().join('\n'),
-    waiting: lines.flatMap(all => linesAfterLast(WAIT_ENDED, all)).join('\n'),
+    waiting: lines.flatMap(all => linesAfterLastMatch(WAIT_ENDED, all)).join('\n'),
     routes: routesOfNode(v, node).map(route => ({
       ...route,
       found: answers.get(route.from)?.reach[hostPort(route.to, route.port)] ?? 'unknown',
@@ -62,7 +62,7 @@ export function collectNodeEvidence(
 }
 
 /** Returns the facts about an unhealthy node's machine, for checks of that machine; null if it did not answer. */
-export const machineEvidenceOf = ({ v, node: { host, machine }, answer }: NodeEvidence): MachineEvidence | null =>
+export const machineEvidenceOf = ({ v, node: { host, machine }, answer }: NodeEvidence): MachineCheckInput | null =>
   machine === null ? null : { host, machine, fleet: v, ...(answer !== null && { answer }) };
 
 /**
@@ -100,7 +100,7 @@ const ONLY_WARNINGS = /\/(?:fe\.warn\.log|(?:be|cn)\.WARNING)$/;
 /** Returns the unhealthy nodes, except those on machines in maintenance. */
 export const unhealthyNodes = (v: ClusterView): ClusterNode[] =>
   [...v.frontends, ...v.backends].filter(
-    node => !node.host.maintenance && !isNodeUp(node, EMPTY_RUN_MEMORY) && !(v.rows === null && isWellAlone(node)),
+    node => !node.host.maintenance && !isNodeUp(node, EMPTY_RUN_PROGRESS) && !(v.rows === null && isWellAlone(node)),
   );
 
 /** Whether a BE answers and has its data. That counts as healthy while there is no leader to report on the BE. */
@@ -133,7 +133,7 @@ const LINES = 300;
 const WANTED_LINES = 2000;
 
 /** Returns the probe requests with which the `logs` command fetches the last log lines of a machine's services. */
-export const logProbeQuestions = (host: CompiledHost, service: ServiceName | null): ProbeQuestion[] =>
+export const probesForServiceLogs = (host: CompiledHost, service: ServiceName | null): ProbeQuestion[] =>
   allServicesOf(host)
     .filter(one => service === null || one.name === service)
     .flatMap(one =>
@@ -144,7 +144,7 @@ export const logProbeQuestions = (host: CompiledHost, service: ServiceName | nul
  * Returns the probes to run on each machine in order to tell the causes apart. A connection is tested from the machine
  * that needs it.
  */
-export function diagnosisProbeQuestions(desired: ClusterJson, world: World): Map<string, ProbeQuestion[]> {
+export function probesForDiagnosis(desired: ClusterJson, world: World): Map<string, ProbeQuestion[]> {
   const v = readOnlyView(desired, world);
   const asked = new Map<string, ProbeQuestion[]>();
   const ask = (address: string, ...more: ProbeQuestion[]) => {
@@ -176,11 +176,11 @@ function routesOfNode(v: ClusterView, node: ClusterNode): Route[] {
   const { service } = node;
   return service.kind === 'fe'
     ? [
-        ...routesTo(fe, here, there, ['edit_log_port', 'http_port', 'rpc_port', 'query_port']),
-        ...routesTo(fe, there, here, ['edit_log_port', 'http_port']),
+        ...routesToPorts(fe, here, there, ['edit_log_port', 'http_port', 'rpc_port', 'query_port']),
+        ...routesToPorts(fe, there, here, ['edit_log_port', 'http_port']),
       ]
     : [
-        ...routesTo(fe, here, there, ['query_port', 'rpc_port']),
-        ...routesTo(service.ports, there, here, ['heartbeat_service_port', 'be_port', 'brpc_port']),
+        ...routesToPorts(fe, here, there, ['query_port', 'rpc_port']),
+        ...routesToPorts(service.ports, there, here, ['heartbeat_service_port', 'be_port', 'brpc_port']),
       ];
 }

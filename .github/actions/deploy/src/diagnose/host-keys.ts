@@ -26,7 +26,7 @@ export interface SshServer {
 export const knownHostsName = ({ host, port }: SshServer): string => sshHostName(host, port);
 
 /** Returns the machines and bastions whose key is neither in cluster.yaml nor in known_hosts. */
-export function serversWithoutKey(cluster: ClusterJson, known: KnownHosts): SshServer[] {
+export function serversWithUnknownHostKey(cluster: ClusterJson, known: KnownHosts): SshServer[] {
   const places = unpinned(cluster);
   indexHashedHosts(known, places);
   return places.filter(({ host, port }) => knownKeysOf(known, host, port).keys.length === 0);
@@ -34,7 +34,7 @@ export function serversWithoutKey(cluster: ClusterJson, known: KnownHosts): SshS
 
 /** Returns the names in known_hosts of the machines and bastions that have no key. */
 export const untrustedHostNames = (cluster: ClusterJson, known: KnownHosts): string[] =>
-  serversWithoutKey(cluster, known).map(knownHostsName);
+  serversWithUnknownHostKey(cluster, known).map(knownHostsName);
 
 /** Returns the machines and bastions that have no `host_key` in cluster.yaml, without duplicates. */
 function unpinned({ hosts }: ClusterJson): SshServer[] {

@@ -24,11 +24,11 @@ export const cleanLogLines = (text: string): string[] =>
 const UP = /\b(?:FE|BE) started successfully|heartbeat has started listening port|HeartBeat Service started correctly/;
 
 /** Returns the lines after the last one that matches `sign`, or all lines if none matches. */
-export const linesAfterLast = (sign: RegExp, lines: readonly string[]): string[] =>
+export const linesAfterLastMatch = (sign: RegExp, lines: readonly string[]): string[] =>
   lines.slice(lines.findLastIndex(line => sign.test(line)) + 1);
 
 /** Returns the lines since the node was last up. */
-export const linesSinceLastUp = (lines: readonly string[]): string[] => linesAfterLast(UP, lines);
+export const linesSinceLastSuccessfulStart = (lines: readonly string[]): string[] => linesAfterLastMatch(UP, lines);
 
 /** Returns the last line that matches, short enough for a table. */
 export function lastMatchingLine(text: string, sign: RegExp): string | null {
@@ -84,7 +84,7 @@ function isErrorLine(line: string): boolean {
  * did, returns the last attempt in which StarRocks itself wrote something, because the newest may only just have begun.
  */
 function lastTrouble(text: string): string[] {
-  const lines = linesSinceLastUp(cleanLogLines(text));
+  const lines = linesSinceLastSuccessfulStart(cleanLogLines(text));
   const begins = lines.flatMap((line, at) => (BEGINS.test(line) && !BEGINS.test(lines[at - 1] ?? '') ? [at] : []));
   const starts = [...new Set([0, ...begins])].map((from, at, all) => lines.slice(from, all[at + 1]));
   const failed = starts.findLast(start => start.some(isErrorLine));

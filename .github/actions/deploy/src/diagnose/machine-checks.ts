@@ -1,4 +1,4 @@
-import { isNameAddress } from '#compiler/contract/address.ts';
+import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
@@ -6,15 +6,15 @@ import { MACHINE_CONDITIONS } from '../planner/conditions/all-conditions.ts';
 import {
   blockingConditionProblems,
   type CheckLevel,
+  type ConditionFix,
   type ConditionResult,
+  type DeployTaskOnMachine,
   evaluateCondition,
-  type Fix,
-  fixText,
-  type MachineEvidence,
-  type MachineTask,
+  formatFixAdvice,
+  type MachineCheckInput,
 } from '../planner/conditions/condition.ts';
-import { type Route, routesBetweenNodes, routesFromTools } from '../planner/conditions/network.ts';
-import type { Wave } from '../planner/plan/plan.ts';
+import { type Route, routesBetweenNodes, routesFromProxiesAndMonitoring } from '../planner/conditions/network.ts';
+import type { ParallelStepWave } from '../planner/plan/plan.ts';
 import { hasNoNodes } from '../planner/world/placement.ts';
 import { RESTART_ACTIONS, type StepAction } from '../planner/world/step.ts';
 import { type ObservedMachine, reachedMachines, type World } from '../planner/world/world.ts';
@@ -34,21 +34,24 @@ const routeQuestions = (ways: readonly Route[], { address }: CompiledHost): Prob
   ways.filter(({ from }) => from === address).map(({ to, port }) => ({ kind: 'tcp', address: to, port }));
 
 /** Returns the host names that a machine's probe should resolve; {} if the cluster uses only IP addresses. */
-const hostNamesToResolve = ({ hosts }: MachineEvidence['fleet']['desired']): { readonly names?: readonly string[] } => {
-  const names = hosts.map(({ address }) => address).filter(isNameAddress);
+const hostNamesToResolve = ({
+  hosts,
+}: MachineCheckInput['fleet']['desired']): { readonly names?: readonly string[] } => {
+  const names = hosts.map(({ address }) => address).filter(isHostNameRatherThanIp);
   return names.length === 0 ? {} : { names };
 };
 
 /** Returns the probe requests that collect the extra facts that `runMachineChecks` needs about one machine. */
-export const machineCheckProbeQuestions = (host: CompiledHost, fleet: MachineEvidence['fleet']): ProbeQuestion[] => [
+export const probesForMachineChecks = (host: CompiledHost, fleet: MachineCheckInput['fleet']): ProbeQuestion[] => [
   { kind: 'machine', address: host.address, folder: host.deploy_dir, ...hostNamesToResolve(fleet.desired) },
-  ...routeQuestions([...routesBetweenNodes(fleet), ...routesFromTools(fleet)], host),
+  ...routeQuestions([...routesBetweenNodes(fleet), ...routesFromProxiesAndMonitoring(fleet)], host),
 ];
 
-const shellText = ({ todo, command }: Fix): string => [command, todo && `# ${todo}`].filter(Boolean).join('   ');
+const shellText = ({ todo, command }: ConditionFix): string =>
+  [command, todo && `# ${todo}`].filter(Boolean).join('   ');
 
 /** Checks one machine against every requirement in `MACHINE_CONDITIONS`, in a fixed order. */
-export function evaluateAllConditions(examined: MachineEvidence): ConditionResult[] {
+export function evaluateAllMachineConditions(examined: MachineCheckInput): ConditionResult[] {
   const all = MACHINE_CONDITIONS.flatMap(condition => evaluateCondition(condition, examined) ?? []);
   // If the machine belongs to another cluster or the user lacks root rights, report only that: it explains all other
   // failures.
@@ -67,8 +70,8 @@ export const toMachineCheck = (host: string, one: ConditionResult): MachineCheck
 });
 
 /** Runs all checks for one machine. */
-export const runMachineChecks = (examined: MachineEvidence): MachineCheck[] =>
-  evaluateAllConditions(examined).map(one => toMachineCheck(examined.host.address, one));
+export const runMachineChecks = (examined: MachineCheckInput): MachineCheck[] =>
+  evaluateAllMachineConditions(examined).map(one => toMachineCheck(examined.host.address, one));
 
 export interface PreflightResult {
   /** Problems that stop a deploy before it begins. */
@@ -84,7 +87,7 @@ interface Compiled {
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
 }
 
-function reached(desired: ClusterJson, { hosts }: World): MachineEvidence[] {
+function reached(desired: ClusterJson, { hosts }: World): MachineCheckInput[] {
   const fleet = { desired, machines: reachedMachines(hosts) };
   return desired.hosts.flatMap(host => {
     const machine = fleet.machines.get(host.address);
@@ -100,10 +103,10 @@ function reached(desired: ClusterJson, { hosts }: World): MachineEvidence[] {
  * - A machine whose Prometheus starts or gets new targets tests its connections to them.
  * - If the cluster uses host names, every machine resolves them.
  */
-export function preflightProbeQuestions(
+export function probesForPreflightChecks(
   desired: ClusterJson,
   world: World,
-  waves: readonly Pick<Wave, 'steps'>[],
+  waves: readonly Pick<ParallelStepWave, 'steps'>[],
 ): Map<string, ProbeQuestion[]> {
   const actions = new Map<string, Set<StepAction>>();
   for (const { host, action } of waves.flatMap(wave => wave.steps))
@@ -114,11 +117,11 @@ export function preflightProbeQuestions(
   const ofNames = names.names === undefined || actions.size === 0 ? null : grows ? 'start' : 'change';
   const asked = all.map(({ host, machine, fleet }): [string, ProbeQuestion[]] => {
     const { address, deploy_dir: folder } = host;
-    const facts = (before: MachineTask | null): ProbeQuestion[] =>
+    const facts = (before: DeployTaskOnMachine | null): ProbeQuestion[] =>
       before === null ? [] : [{ kind: 'machine', address, folder, before, ...names }];
     const steps = actions.get(address);
     const before = steps === undefined || hasNoNodes(host) ? null : taskOf(steps, machine);
-    const targets = steps === undefined ? [] : routeQuestions(routesFromTools(fleet), host);
+    const targets = steps === undefined ? [] : routeQuestions(routesFromProxiesAndMonitoring(fleet), host);
     if (before === null) return [address, [...facts(ofNames), ...targets]];
     return [address, [...facts(before), ...routeQuestions(routesBetweenNodes(fleet), host), ...targets]];
   });
@@ -131,7 +134,7 @@ const isBare = ({ containers }: ObservedMachine): boolean => containers.length =
  * Returns what the planned steps do to a machine (add it, reboot it, or restart a service), which decides the checks
  * that it needs first. Returns null if it needs none.
  */
-function taskOf(steps: ReadonlySet<StepAction>, machine: ObservedMachine): MachineTask | null {
+function taskOf(steps: ReadonlySet<StepAction>, machine: ObservedMachine): DeployTaskOnMachine | null {
   if (isBare(machine)) return 'add';
   if (steps.has('reboot')) return 'reboot';
   return [...steps].some(action => RESTART_ACTIONS.has(action)) ? 'start' : null;
@@ -163,6 +166,6 @@ export function evaluatePreflight(
   });
   return {
     problems: all.flatMap(({ problems }) => problems),
-    warnings: all.flatMap(({ risks }) => risks.map(one => `${one.says} ${fixText(one)}`)),
+    warnings: all.flatMap(({ risks }) => risks.map(one => `${one.says} ${formatFixAdvice(one)}`)),
   };
 }

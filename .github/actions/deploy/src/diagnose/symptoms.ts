@@ -1,8 +1,8 @@
-import { hostPort, isNameAddress, shortIpv6 } from '#compiler/contract/address.ts';
-import type { Condition } from '../planner/conditions/condition.ts';
+import { hostPort, isHostNameRatherThanIp, shortIpv6 } from '#compiler/contract/address.ts';
+import type { MachineCondition } from '../planner/conditions/condition.ts';
 import { describeFullDisk, formatGigabytes } from '../planner/conditions/disks.ts';
 import { describeBlockedRoute, isBlockedConnection } from '../planner/conditions/network.ts';
-import { type FeNode, isContainerRunning, neverRan } from '../planner/world/cluster-view.ts';
+import { type FeNode, isContainerRunning, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
 import { majority } from '../planner/world/gates.ts';
 import { isTimedOutAnswer } from '../planner/world/liveness.ts';
 import { openedPorts } from '../planner/world/placement.ts';
@@ -24,7 +24,7 @@ export const logLineSymptom =
  * Returns a symptom that looks for a log line about a wait for other nodes. It skips waits that have ended, because
  * every healthy node logs a short one when it joins.
  */
-export const waitingLogLineSymptom =
+export const stillWaitingLogSymptom =
   (sign: RegExp): Symptom =>
   ({ waiting }) =>
     lastMatchingLine(waiting, sign);
@@ -54,7 +54,7 @@ export const symptomOnlyForNodeKind =
   evidence =>
     evidence.node.service.kind === kind ? sign(evidence) : null;
 
-export const machineFact = ({ answer }: NodeEvidence, name: string): string => answer?.machine[name] ?? '?';
+export const probedMachineFact = ({ answer }: NodeEvidence, name: string): string => answer?.machine[name] ?? '?';
 
 export const containerStateOf = ({ answer, node }: NodeEvidence) => answer?.containers[node.service.name];
 
@@ -71,7 +71,7 @@ export const dockerErrorSymptom =
  * `doctor` command and a deploy show for that failure.
  */
 export const failedConditionSymptom =
-  ({ wrong }: Pick<Condition, 'wrong'>): Symptom =>
+  ({ wrong }: Pick<MachineCondition, 'wrong'>): Symptom =>
   evidence => {
     const examined = machineEvidenceOf(evidence);
     return (examined !== null && wrong(examined)) || null;
@@ -80,36 +80,36 @@ export const failedConditionSymptom =
 /** A disk with fewer free bytes than this may be the reason why a node is down. */
 const FULL = 1e9;
 
-export const fullStorageDisk = failedConditionSymptom({
+export const fullStorageDiskSymptom = failedConditionSymptom({
   wrong: examined => describeFullDisk(examined, 'storage', FULL),
 });
 
-export function fullDockerDisk(evidence: NodeEvidence): string | null {
-  const free = Number(machineFact(evidence, 'docker_root_free_kib') || '?') * 1024;
+export function fullDockerDiskSymptom(evidence: NodeEvidence): string | null {
+  const free = Number(probedMachineFact(evidence, 'docker_root_free_kib') || '?') * 1024;
   return free < FULL ? `${formatGigabytes(free)} free on the disk of Docker's own folder` : null;
 }
 
 /** Matches the node's process name in an OOM kill. The kernel log also has kills of other programs, and old ones. */
 const KILLED = { fe: /\(java\)/, be: /\(starrocks_be\)/ };
 
-export function outOfMemory(evidence: NodeEvidence): string | null {
+export function outOfMemorySymptom(evidence: NodeEvidence): string | null {
   const state = containerStateOf(evidence);
   const code = state?.exit_code ?? evidence.node.container?.exit?.code;
   if (state?.oom_killed ?? evidence.node.container?.exit?.oom_killed) {
     // The exit code is 0 once Docker has started the container again.
     return code ? `the container exited with ${code}, OOMKilled` : 'Docker says OOMKilled';
   }
-  const last = machineFact(evidence, 'last_oom_kill');
+  const last = probedMachineFact(evidence, 'last_oom_kill');
   return code === 137 && KILLED[evidence.node.service.kind].test(last)
     ? `the container exited with 137, and the kernel log says: ${last}`
     : null;
 }
 
 /** Finds a crash from missing AVX2 in the log. Skips processors other than x86-64, which need no AVX2. */
-export const illegalInstruction: Symptom = evidence =>
-  machineFact(evidence, 'avx2') === '-' ? null : lastMatchingLine(evidence.log, /SIGILL|Illegal instruction/);
+export const illegalInstructionSymptom: Symptom = evidence =>
+  probedMachineFact(evidence, 'avx2') === '-' ? null : lastMatchingLine(evidence.log, /SIGILL|Illegal instruction/);
 
-export function takenPort({ node }: NodeEvidence): string | null {
+export function portInUseSymptom({ node }: NodeEvidence): string | null {
   const strangers = node.machine?.listeners.filter(
     one => one.service !== node.service.name && Object.values(openedPorts(node.service)).includes(one.port),
   );
@@ -125,12 +125,12 @@ export function takenPort({ node }: NodeEvidence): string | null {
 const YOUNG_SECONDS = 120;
 const MANY_RESTARTS = 2;
 
-export function crashLoop(evidence: NodeEvidence): string | null {
+export function crashLoopSymptom(evidence: NodeEvidence): string | null {
   const { node } = evidence;
   const state = containerStateOf(evidence);
   const status = state?.status ?? node.container?.state;
   const restarts = state?.restarts ?? node.container?.restarts ?? 0;
-  const age = Number(machineFact(evidence, 'now')) - Date.parse(node.container?.started_at ?? '') / 1000;
+  const age = Number(probedMachineFact(evidence, 'now')) - Date.parse(node.container?.started_at ?? '') / 1000;
   // If the machine's time is unknown, take a recorded exit code as the sign that the process has just restarted.
   const isYoung = Number.isNaN(age) ? node.container?.exit !== undefined : age < YOUNG_SECONDS;
   const young = status === 'running' && restarts > MANY_RESTARTS && isYoung;
@@ -144,8 +144,8 @@ export function crashLoop(evidence: NodeEvidence): string | null {
  * Whether a node is in a crash loop that is its own fault. Exits that end when other nodes return, such as those of an
  * FE without a majority, do not count.
  */
-export const crashesOnItsOwn = (evidence: NodeEvidence): boolean =>
-  crashLoop(evidence) !== null && !exitMayBeTransient(evidence.log);
+export const isInPersistentCrashLoop = (evidence: NodeEvidence): boolean =>
+  crashLoopSymptom(evidence) !== null && !exitMayBeTransient(evidence.log);
 
 /** Returns the cluster ids on the node's disk and in SHOW FRONTENDS; null if they agree or one is unknown. */
 function clusterIds({ v, node }: NodeEvidence): { readonly disk: string; readonly rows: string } | null {
@@ -163,7 +163,7 @@ const frontendsOf = ({ v }: NodeEvidence, id: string): number =>
  * this node's cluster id than the id in the answer. This can happen while the real leader is down, and the user must
  * then not be told to move this node's data aside.
  */
-export function foreignClusterSymptom(evidence: NodeEvidence): string | null {
+export function answerFromOtherClusterSymptom(evidence: NodeEvidence): string | null {
   const ids = clusterIds(evidence);
   if (ids === null) return null;
   const [ours, theirs] = [frontendsOf(evidence, ids.disk), frontendsOf(evidence, ids.rows)];
@@ -176,27 +176,30 @@ export function foreignClusterSymptom(evidence: NodeEvidence): string | null {
  * Compares the cluster id on the node's disk with the one in SHOW FRONTENDS. ErrMsg cannot be used for this: on a real
  * cluster it stays empty for the first half minute.
  */
-export function clusterIdMismatch(evidence: NodeEvidence): string | null {
+export function clusterIdMismatchSymptom(evidence: NodeEvidence): string | null {
   const ids = clusterIds(evidence);
-  return ids === null || foreignClusterSymptom(evidence) !== null
+  return ids === null || answerFromOtherClusterSymptom(evidence) !== null
     ? null
     : `cluster id ${ids.disk} on the disk, and ${ids.rows} in SHOW FRONTENDS`;
 }
 
 /** Detects an FE that chose another IP than the declared one. FrontendOptions.initAddrUseIp logs the choice. */
-export function addressMismatch({ node, log }: NodeEvidence): string | null {
+export function addressMismatchSymptom({ node, log }: NodeEvidence): string | null {
   const line = lastMatchingLine(log, /Use IP init local addr, IP: /);
   const [, logged] = /IP: \S*\/(\d+\.\d+\.\d+\.\d+|[\da-f]+:[\da-f:]+)/.exec(line ?? '') ?? [];
   const taken = shortIpv6(logged ?? '') ?? logged;
-  return line === null || taken === undefined || taken === node.host.address || isNameAddress(node.host.address)
+  return line === null ||
+    taken === undefined ||
+    taken === node.host.address ||
+    isHostNameRatherThanIp(node.host.address)
     ? null
     : line;
 }
 
 /** Whether this FE counts for the majority: it is a follower, and has been started at least once. */
-const votes = (node: FeNode): boolean => node.service.role === 'follower' && !neverRan(node);
+const votes = (node: FeNode): boolean => node.service.role === 'follower' && !wasNodeNeverDeployed(node);
 
-export function lostQuorum({ v }: NodeEvidence): string | null {
+export function lostQuorumSymptom({ v }: NodeEvidence): string | null {
   if (v.rows !== null) return null;
   const voters = v.frontends.filter(votes);
   const awake = voters.filter(isContainerRunning).length;
@@ -204,7 +207,7 @@ export function lostQuorum({ v }: NodeEvidence): string | null {
   return awake < needed ? `${awake} of ${voters.length} followers run, and ${needed} are needed` : null;
 }
 
-export function blockedRoutes({ routes }: NodeEvidence): string | null {
+export function blockedConnectionsSymptom({ routes }: NodeEvidence): string | null {
   const shut = routes.filter(route => isBlockedConnection(route.found));
   return shut.length === 0 ? null : shut.map(describeBlockedRoute).join(', ');
 }
@@ -213,7 +216,7 @@ export function blockedRoutes({ routes }: NodeEvidence): string | null {
 const asked = (line: string): readonly (string | undefined)[] =>
   /Can this machine reach \[?([\w.:-]+)\]?:(\d+)\?/.exec(line) ?? [];
 
-export function wrongFeHost({ v, waiting }: NodeEvidence): string | null {
+export function wrongFeHostSymptom({ v, waiting }: NodeEvidence): string | null {
   const line = lastMatchingLine(waiting, /be-entrypoint: .*[\w\]]:\d+/);
   if (line === null) return null;
   const [, host, port] = /([\w.:-]+)\]?:(\d+) (?:answers|does)/.exec(line) ?? asked(line);
@@ -240,13 +243,13 @@ export function portNotListeningSymptom({ error, node, routes }: NodeEvidence): 
   return /Connection refused/i.test(error) ? `ErrMsg: ${error}` : null;
 }
 
-export function answerTimedOut({ v, node }: NodeEvidence): string | null {
+export function healthCheckTimeoutSymptom({ v, node }: NodeEvidence): string | null {
   const answer = v.world.answers[node.key];
   return isTimedOutAnswer(answer) ? answer.reason : null;
 }
 
 /** Detects a container that somebody stopped or paused. Docker would have restarted one that exited by itself. */
-export const containerStopped: Symptom = ({ node }) =>
+export const containerStoppedSymptom: Symptom = ({ node }) =>
   node.container?.state === 'exited' || node.container?.state === 'paused'
     ? `its container is ${node.container.state}`
     : null;

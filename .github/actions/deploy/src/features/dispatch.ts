@@ -11,7 +11,7 @@ import { type RestoreRequest, restore } from './backup/restore.ts';
 import { changePassword, type NewPassword } from './password/change-password.ts';
 
 /** The input of any command that runs against a cluster, including options that only one command reads. */
-export interface VerbInput extends RunInput {
+export interface ClusterCommandInput extends RunInput {
   /** Only for the `backup` command: test-restore the newest backup instead of making a new one. */
   readonly prove?: boolean;
   /** Only for the `restore` command: what to restore. It is `all`, a database, or a table such as `sales.orders`. */
@@ -36,7 +36,10 @@ interface RunContext {
  * returned in the report.
  * @throws DeployError for a problem that a person must fix first, before anything changes
  */
-export async function runVerb(input: VerbInput, { env, onProgress, signal, begins }: RunContext): Promise<RunReport> {
+export async function dispatchClusterCommand(
+  input: ClusterCommandInput,
+  { env, onProgress, signal, begins }: RunContext,
+): Promise<RunReport> {
   switch (input.mode) {
     case 'backup':
       return (input.prove === true ? testRestoreNewestBackup : backUp)(input, env, onProgress, signal);

@@ -22,7 +22,7 @@ export const replaceAddress = (text: string, address: string, by: (at: number) =
   text.replaceAll(address, (_, at) => (isWholeAddress(text, address, at) ? by(at) : address));
 
 /** Removes an address from a text, so that texts about different machines can be compared. */
-export const withoutAddress = (text: string, address: string): string => replaceAddress(text, address, () => '');
+export const removeAddressFromText = (text: string, address: string): string => replaceAddress(text, address, () => '');
 
 /** An IP address in two parts: its last number, and all before that. */
 const ADDRESS_PARTS = /^((?:\d{1,3}\.){3}|[\da-f:]+:)([\da-f]{1,4})$/;
@@ -51,7 +51,7 @@ export function addressRanges(addresses: readonly string[]): { readonly text: st
 }
 
 /** Formats addresses as ranges for a markdown table cell. Word joiners keep a line from breaking inside a range. */
-export const addressCell = (addresses: readonly string[]): string =>
+export const addressRangesAsMarkdown = (addresses: readonly string[]): string =>
   escapeMarkdown(addressRangeText(addresses)).replaceAll('–', '&#8288;–&#8288;');
 
 function isNextAddress(before: string, after: string): boolean {

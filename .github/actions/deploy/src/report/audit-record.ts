@@ -1,7 +1,7 @@
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { World } from '../planner/world/world.ts';
 import { interruptionText } from './interruption-text.ts';
-import { messageWithPlaces, postponedNotes } from './note.ts';
+import { messageWithHostPrefix, postponedChangeNotes } from './note.ts';
 import type { AuditRecord, RunReport } from './run-report.ts';
 
 export function auditRecord(report: RunReport, repository: string, before: World | null): AuditRecord {
@@ -24,7 +24,7 @@ export function auditRecord(report: RunReport, repository: string, before: World
     problems: report.problems.map(({ code, message }) => `${code}: ${message}`),
     notes: [
       ...report.dangers,
-      ...postponedNotes(report.waiting).map(note => `Left for later: ${messageWithPlaces(note)}`),
+      ...postponedChangeNotes(report.waiting).map(note => `Left for later: ${messageWithHostPrefix(note)}`),
     ],
     ...(report.interruption === undefined ? {} : { interruption: report.interruption }),
     before: {

@@ -10,7 +10,7 @@ import {
 } from '../planner/conditions/condition.ts';
 import { addressRangeText, replaceAddress } from './addresses.ts';
 import { type Note, newNote, noticeNote } from './note.ts';
-import { fitNotes, noteOnScreen } from './note-screen.ts';
+import { fitNotesToScreen, renderNoteForTerminal } from './note-screen.ts';
 import { type ColourMode, styledText, wrapText } from './terminal-text.ts';
 
 /**
@@ -112,14 +112,14 @@ const MESSAGE_LINES = 3;
  * Renders the results of `doctor` to fit on one screen: failed checks first, then warnings.
  * @param next lines to print below the results, such as the commands to run next
  */
-export function doctorScreen(all: readonly DoctorCheck[], next: readonly string[], colour: ColourMode): string {
+export function renderDoctorSummary(all: readonly DoctorCheck[], next: readonly string[], colour: ColourMode): string {
   const wrong = groupChecks(all.filter(({ level }) => level === 'fail' || level === 'warn'));
   // Leave out warnings that `--fix` can repair, because `--fix` lists its changes itself.
   const told = wrong.filter(({ first: one }) => one.level === 'fail' || one.changes === undefined);
   const notes = told
     .toSorted((a, b) => Number(b.first.level === 'fail') - Number(a.first.level === 'fail'))
-    .map(result => noteOnScreen(checkNote(result), colour, MESSAGE_LINES));
-  const { lines, omitted } = fitNotes(notes, RESULT_LINES);
+    .map(result => renderNoteForTerminal(checkNote(result), colour, MESSAGE_LINES));
+  const { lines, omitted } = fitNotesToScreen(notes, RESULT_LINES);
   const needed = wrong.filter(({ first: one }) => one.level === 'fail').length;
   const answer = needed === 0 ? 'A deploy has all that it needs.' : `A deploy needs ${plural(needed, 'thing')} first.`;
   const more = `${omitted}--details shows all ${all.length} checks, with commands.`;
@@ -142,17 +142,17 @@ const checkNote = ({ first: one, hosts, text }: CheckGroup): Note =>
   });
 
 /** A condition that a machine does not meet, and that `doctor --fix` can fix. */
-export interface SafeFixOnHost {
+export interface AutoFixableCheck {
   readonly host: string;
   readonly found: ConditionResult & { readonly changes: readonly MachineChange[] };
 }
 
 /** Returns the failed checks of one machine that `doctor --fix` can fix without harming anything else there. */
-export const safeFixesOn = (host: string, all: readonly ConditionResult[]): SafeFixOnHost[] =>
+export const autoFixableChecksOfHost = (host: string, all: readonly ConditionResult[]): AutoFixableCheck[] =>
   all.flatMap(found => (found.changes === undefined ? [] : [{ host, found: { ...found, changes: found.changes } }]));
 
 /** Lists the changes that the user is asked to confirm. A change names its machines unless it is for all of them. */
-export function proposedFixLines(all: readonly SafeFixOnHost[]): string[] {
+export function proposedFixLines(all: readonly AutoFixableCheck[]): string[] {
   const machines = addressRangeText(hostsToPrepare(all));
   const lines = new Map<string, string[]>();
   const settings = new Map<string, string[]>();
@@ -166,10 +166,10 @@ export function proposedFixLines(all: readonly SafeFixOnHost[]): string[] {
   return [
     ...[...lines].map(([text, hosts]) => `${text}${where(addressRangeText(hosts))}`),
     ...[...alike].map(([range, texts]) => `Settings of the kernel: ${texts.join(', ')}${where(range)}`),
-  ].flatMap(text => noteOnScreen(noticeNote(text), 'never'));
+  ].flatMap(text => renderNoteForTerminal(noticeNote(text), 'never'));
 }
 
 const appendTo = (to: Map<string, string[]>, key: string, value: string): void =>
   void to.set(key, [...(to.get(key) ?? []), value]);
 
-export const hostsToPrepare = (all: readonly SafeFixOnHost[]): string[] => [...new Set(all.map(({ host }) => host))];
+export const hostsToPrepare = (all: readonly AutoFixableCheck[]): string[] => [...new Set(all.map(({ host }) => host))];

@@ -1,23 +1,23 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { groupBy } from '../base/group-by.ts';
-import { addressCell, withoutAddress } from './addresses.ts';
+import { addressRangesAsMarkdown, removeAddressFromText } from './addresses.ts';
 import {
+  allOrNothingPageSection,
+  EMPTY_PAGE_SECTION,
   escapeMarkdown,
   GITHUB_TEXT_LIMIT,
-  hiddenMarker,
+  htmlCommentMarker,
   markdownHeader,
   markdownPage,
   markdownRow,
-  NO_SECTION,
   type PageSection,
-  runLink,
-  uncuttableSection,
+  workflowRunLink,
 } from './markdown.ts';
-import { colonPrefix, deviationNote, type Note, problemNote } from './note.ts';
+import { colonSeparatedPrefix, type Note, noteFromDeviation, problemNote } from './note.ts';
 import type { RunReport } from './run-report.ts';
-import { runVerdict } from './verdict.ts';
+import { runResultSentence } from './verdict.ts';
 
-export const driftIssueMarker = (cluster: string): string => hiddenMarker('drift', cluster);
+export const driftIssueHtmlMarker = (cluster: string): string => htmlCommentMarker('drift', cluster);
 
 /** A row of the issue's table: one difference from cluster.yaml. */
 export interface DriftRow {
@@ -29,7 +29,7 @@ export interface DriftRow {
 
 const driftRow = ({ places, kind, message, hint }: Note, name: string): DriftRow => ({
   where: places[0] ?? 'cluster',
-  what: `${colonPrefix(kind)}${message} ${hint}`.trimEnd(),
+  what: `${colonSeparatedPrefix(kind)}${message} ${hint}`.trimEnd(),
   name,
 });
 
@@ -53,7 +53,7 @@ export function driftRows(report: RunReport): DriftRow[] {
   const findings = report.findings
     // A dead node on a machine in maintenance is only a warning, and no drift.
     .filter(({ kind, severity }) => kind !== 'dead' || severity === 'error')
-    .map(finding => driftRow(deviationNote(finding, 'cluster'), finding.kind));
+    .map(finding => driftRow(noteFromDeviation(finding, 'cluster'), finding.kind));
   const all = [...unreached, ...problems, ...steps, ...later, ...findings];
   return [...new Map(all.map(drift => [`${drift.where} ${drift.what}`, drift])).values()];
 }
@@ -105,7 +105,7 @@ export function driftIssue(
   const since = Object.fromEntries(all.map(drift => [driftKey(drift), seen[driftKey(drift)] ?? now]));
   const gone = Object.keys(seen).filter(one => since[one] === undefined);
   const sections = [
-    uncuttableSection(0, [driftIssueMarker(report.cluster), escapeMarkdown(runVerdict(report)), '']),
+    allOrNothingPageSection(0, [driftIssueHtmlMarker(report.cluster), escapeMarkdown(runResultSentence(report)), '']),
     {
       rank: 3,
       lines: 'differences',
@@ -125,12 +125,12 @@ export function driftIssue(
       ...gone.slice(0, MAX_GONE_LINES).map(one => `- ~~${escapeMarkdown(one)}~~`),
       ...(gone.length > MAX_GONE_LINES ? [`- and ${gone.length - MAX_GONE_LINES} more`] : []),
     ]),
-    uncuttableSection(2, report.advice.length === 0 ? [] : [...report.advice.map(escapeMarkdown), '']),
-    uncuttableSection(1, [
+    allOrNothingPageSection(2, report.advice.length === 0 ? [] : [...report.advice.map(escapeMarkdown), '']),
+    allOrNothingPageSection(1, [
       report.steps.length > 0 ? DEPLOY_HINT : 'A deploy alone fixes none of this.',
       'Each check updates this issue, and closes it when nothing differs.',
       '',
-      `<sub>Checked at ${escapeMarkdown(now.slice(0, 16).replace('T', ' '))} UTC${report.commit === null ? '' : `, commit ${escapeMarkdown(report.commit.slice(0, 12))}`}${report.run === null ? '' : `, run ${runLink(report.run)}`}.</sub>`,
+      `<sub>Checked at ${escapeMarkdown(now.slice(0, 16).replace('T', ' '))} UTC${report.commit === null ? '' : `, commit ${escapeMarkdown(report.commit.slice(0, 12))}`}${report.run === null ? '' : `, run ${workflowRunLink(report.run)}`}.</sub>`,
       `<!-- starrocks-ha:seen ${packFirstSeen(since)} -->`,
     ]),
   ];
@@ -151,11 +151,11 @@ interface DatedDriftRow extends DriftRow {
 /** Puts machines with the same difference into one row, and turns `where` into markdown. */
 function mergeRows(all: readonly DatedDriftRow[]): DatedDriftRow[] {
   const groups = groupBy(all, ({ where, what, since, fresh }) =>
-    JSON.stringify([withoutAddress(what, where), since, fresh]),
+    JSON.stringify([removeAddressFromText(what, where), since, fresh]),
   );
   return [...groups.values()].map(([drift, ...others]) => ({
     ...drift,
-    where: addressCell([drift, ...others].map(({ where }) => where)),
+    where: addressRangesAsMarkdown([drift, ...others].map(({ where }) => where)),
     what: others.length === 0 ? drift.what : drift.what.replaceAll(` on ${drift.where}`, ''),
   }));
 }
@@ -164,4 +164,4 @@ function mergeRows(all: readonly DatedDriftRow[]): DatedDriftRow[] {
 const MAX_GONE_LINES = 50;
 
 const listSection = (rank: number, title: string, body: readonly string[]): PageSection =>
-  body.length === 0 ? NO_SECTION : { rank, lines: 'lines', before: [`**${title}**`, ''], body, after: [''] };
+  body.length === 0 ? EMPTY_PAGE_SECTION : { rank, lines: 'lines', before: [`**${title}**`, ''], body, after: [''] };

@@ -3,33 +3,33 @@ import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
-import { addressCell } from './addresses.ts';
+import { addressRangesAsMarkdown } from './addresses.ts';
 import { interruptionText } from './interruption-text.ts';
 import {
   alertBox,
+  allOrNothingPageSection,
   codeFence,
+  EMPTY_PAGE_SECTION,
   escapeMarkdown,
   JOB_SUMMARY_LIMIT,
   markdownHeader,
   markdownPage,
   markdownRow,
-  NO_SECTION,
   type PageSection,
-  runLink,
-  uncuttableSection,
+  workflowRunLink,
 } from './markdown.ts';
 import { healthColumns } from './node-table.ts';
-import { deviationNote, diagnosisNote, mergeNotes, type Note, problemNote } from './note.ts';
+import { diagnosisNote, mergeNotes, type Note, noteFromDeviation, problemNote } from './note.ts';
 import { noteAsListItem, noteAsParagraphs, postponedChangesBox } from './note-markdown.ts';
 import { phaseTable } from './phases.ts';
 import { memberChangesTable } from './row-changes.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import {
   failureTitle,
-  hostCountsText,
+  hostOutcomeCountsText,
   hostOutcomeText,
   isFailedOutcome,
-  runVerdict,
+  runResultSentence,
   stepDurationText,
 } from './verdict.ts';
 
@@ -40,18 +40,18 @@ import {
 export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string {
   const bad = isFailedOutcome(report.outcome);
   const sections = [
-    uncuttableSection(0, [
-      `## ${headingEmoji(report)} ${escapeMarkdown(bad ? failureTitle(report) : runVerdict(report))}`,
+    allOrNothingPageSection(0, [
+      `## ${headingEmoji(report)} ${escapeMarkdown(bad ? failureTitle(report) : runResultSentence(report))}`,
       '',
     ]),
-    uncuttableSection(
+    allOrNothingPageSection(
       0,
       report.why === null
         ? []
         : [`By ${escapeMarkdown(report.actor ?? 'somebody')}: ${escapeMarkdown(report.why)}`, ''],
     ),
     ...(bad ? failureSections(report) : []),
-    uncuttableSection(
+    allOrNothingPageSection(
       1,
       report.interruption === undefined ? [] : [escapeMarkdown(interruptionText(report.interruption)), ''],
     ),
@@ -70,11 +70,11 @@ export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string
     nodeRowsSection('SHOW COMPUTE NODES', 8, report.compute_nodes ?? [], bad),
     nodeRowsSection('For clients', 8, report.proxies ?? [], bad),
     nodeRowsSection('Monitoring', 8, report.tools ?? [], bad),
-    uncuttableSection(
+    allOrNothingPageSection(
       6,
       report.advice.flatMap(one => [escapeMarkdown(one), '']),
     ),
-    uncuttableSection(1, footer(report)),
+    allOrNothingPageSection(1, footer(report)),
   ];
   return markdownPage(sections, limit, 'the log of this step has all');
 }
@@ -88,7 +88,7 @@ function headingEmoji({ outcome, waiting, steps }: RunReport): string {
 
 const folded = (title: string, section: PageSection): PageSection =>
   section.body.length === 0
-    ? NO_SECTION
+    ? EMPTY_PAGE_SECTION
     : {
         ...section,
         before: [
@@ -101,7 +101,7 @@ const folded = (title: string, section: PageSection): PageSection =>
       };
 
 function listSection(rank: number, lines: string, title: string, body: readonly string[]): PageSection {
-  return body.length === 0 ? NO_SECTION : { rank, lines, before: [`### ${title}`, ''], body, after: [''] };
+  return body.length === 0 ? EMPTY_PAGE_SECTION : { rank, lines, before: [`### ${title}`, ''], body, after: [''] };
 }
 
 function tableSection(
@@ -111,7 +111,7 @@ function tableSection(
   names: readonly string[],
   body: readonly string[],
 ): PageSection {
-  if (body.length === 0) return NO_SECTION;
+  if (body.length === 0) return EMPTY_PAGE_SECTION;
   return { rank, lines, before: [`### ${title}`, '', ...markdownHeader(names)], body, after: [''] };
 }
 
@@ -163,7 +163,7 @@ function hostsSection({ hosts: all }: RunReport): PageSection {
   const groups = groupBy(all, ({ outcome, services, why }) => JSON.stringify([outcome, services, why]));
   const body = [...groups.values()].map(([{ address, outcome, services, why }, ...others]) =>
     markdownRow([
-      addressCell([address, ...others.map(host => host.address)]),
+      addressRangesAsMarkdown([address, ...others.map(host => host.address)]),
       `${HOST_EMOJIS[outcome]} ${hostOutcomeText(outcome)}`,
       services.map(escapeMarkdown).join(', '),
       escapeMarkdown(why),
@@ -201,7 +201,7 @@ const stepsSection = ({ steps: all }: RunReport): PageSection =>
   );
 
 function nodeRowsSection(statement: string, rank: number, all: RunReport['frontends'], closed: boolean): PageSection {
-  if (all.length === 0) return NO_SECTION;
+  if (all.length === 0) return EMPTY_PAGE_SECTION;
   const names = healthColumns(all);
   return {
     rank,
@@ -221,7 +221,7 @@ function footer({ mode, version, commit, run, plan_digest, counters }: RunReport
   const facts = [
     escapeMarkdown(`${mode} of StarRocks ${version}`),
     commit === null ? null : escapeMarkdown(`commit ${commit}`),
-    run === null ? null : `run ${runLink(run)}`,
+    run === null ? null : `run ${workflowRunLink(run)}`,
     plan_digest === null ? null : escapeMarkdown(`plan ${plan_digest}`),
     ...Object.entries(counters).map(([name, count]) => escapeMarkdown(`${count} ${name}`)),
   ];
@@ -243,7 +243,7 @@ function failureSections(report: RunReport): PageSection[] {
       lines: 'problems',
       before: ['> [!CAUTION]'],
       body: first.map(note => `> ${paragraphs(note).join('\n> \n> ')}`),
-      after: ['', ...first.flatMap(({ detail }) => codeFence(detail)), '', `${hostCountsText(report)}.`, ''],
+      after: ['', ...first.flatMap(({ detail }) => codeFence(detail)), '', `${hostOutcomeCountsText(report)}.`, ''],
     },
     {
       rank: 2,
@@ -261,7 +261,7 @@ function failureReasons({ problems, findings }: RunReport): Note[] {
   if (problems.length > 0) return problems.map(problemNote);
   return findings
     .filter(({ severity }) => severity === 'error')
-    .map(finding => ({ ...deviationNote(finding, 'The cluster'), code: 'E_VERIFY' }));
+    .map(finding => ({ ...noteFromDeviation(finding, 'The cluster'), code: 'E_VERIFY' }));
 }
 
 /**

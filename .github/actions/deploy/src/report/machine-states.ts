@@ -1,10 +1,16 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { newBackendRow, newFrontendRow } from '../planner/world/build-world.ts';
-import { type ClusterNode, isComputeNode, neverRan, readOnlyView } from '../planner/world/cluster-view.ts';
+import { type ClusterNode, isComputeNode, readOnlyView, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
 import { majority } from '../planner/world/gates.ts';
 import { isTimedOutAnswer } from '../planner/world/liveness.ts';
-import { type BackendRow, type FrontendRow, type Known, unknown, type World } from '../planner/world/world.ts';
+import {
+  type BackendRow,
+  type FrontendRow,
+  type KnownOrUnknown,
+  unknownWithReason,
+  type World,
+} from '../planner/world/world.ts';
 import { tabletHealthOf } from '../remote/starrocks/replicas.ts';
 import type { LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import {
@@ -16,9 +22,9 @@ import {
   membersByMachine,
 } from './cluster-members.ts';
 import {
-  type FailureEffect,
-  type FailureSeverity,
   isLeaderUnknown,
+  type MachineFailureImpact,
+  type MachineFailureSeverity,
   type MachineState,
   type NodeCount,
 } from './machine-table.ts';
@@ -39,7 +45,7 @@ export const machineStates = (seen: ClusterMembers): MachineState[] =>
       ...(bes !== null && cns !== null && { compute_nodes: cns }),
       releases: [...hostsByRelease({ frontends: frontend === null ? [] : [frontend], backends, compute_nodes }).keys()],
       disk_percent: used.length === 0 ? null : Math.max(...used),
-      if_it_fails: failureEffect(machine, seen),
+      if_it_fails: impactIfMachineFails(machine, seen),
     };
   });
 
@@ -66,13 +72,14 @@ const isAliveForLeader = (row: ClusterMemberRow | null): boolean =>
 /**
  * Whether it is known if the node runs: it has been deployed, and the leader lists it or a direct probe has a result.
  */
-const hasKnownState = (node: ClusterNode): boolean => !neverRan(node) && (node.row !== null || node.answers !== null);
+const hasKnownState = (node: ClusterNode): boolean =>
+  !wasNodeNeverDeployed(node) && (node.row !== null || node.answers !== null);
 
 /** Returns the state of each machine in cluster.yaml, even if no FE is the leader. Leaves out nodes that never ran. */
-export function declaredMachineStates(
+export function statesOfConfiguredMachines(
   desired: ClusterJson,
   world: World,
-  thin_tables: Known<LowReplicaTables> = unknown('not asked'),
+  thin_tables: KnownOrUnknown<LowReplicaTables> = unknownWithReason('not asked'),
 ): MachineState[] {
   const v = readOnlyView(desired, world);
   // Show a node that was removed from cluster.yaml only while StarRocks may still list it as a member. A dropped node
@@ -108,14 +115,14 @@ export function declaredMachineStates(
     silent,
     backends: nodes.filter(({ node }) => !isComputeNode(node)).map(({ row }) => row),
     compute_nodes: nodes.filter(({ node }) => isComputeNode(node)).map(({ row }) => row),
-    tablets: v.rows === null ? unknown('not asked') : tabletHealthOf(v.rows),
+    tablets: v.rows === null ? unknownWithReason('not asked') : tabletHealthOf(v.rows),
   });
 }
 
-const WORST_FIRST: readonly FailureSeverity[] = ['outage', 'loads', 'unknown', 'pause', 'none'];
+const WORST_FIRST: readonly MachineFailureSeverity[] = ['outage', 'loads', 'unknown', 'pause', 'none'];
 
 /** Returns the worst effect on the cluster if this machine failed now, such as an outage or a leader election. */
-export function failureEffect(machine: MachineMembers, seen: ClusterMembers): FailureEffect {
+export function impactIfMachineFails(machine: MachineMembers, seen: ClusterMembers): MachineFailureImpact {
   const nodes = [
     ...(machine.frontend === null ? [] : [machine.frontend]),
     ...machine.backends,
@@ -131,7 +138,7 @@ export function failureEffect(machine: MachineMembers, seen: ClusterMembers): Fa
   return worst ?? { severity: 'none', why: 'nothing stops' };
 }
 
-function effectOnFrontends({ frontend }: MachineMembers, { frontends }: ClusterMembers): FailureEffect[] {
+function effectOnFrontends({ frontend }: MachineMembers, { frontends }: ClusterMembers): MachineFailureImpact[] {
   // Observers do not vote, and an FE that has never joined does not count (seen on a real FE).
   const voters = frontends.filter(({ role, join }) => role !== 'OBSERVER' && join);
   const isVoter = frontend !== null && voters.includes(frontend);
@@ -143,7 +150,7 @@ function effectOnFrontends({ frontend }: MachineMembers, { frontends }: ClusterM
   return frontend.role === 'LEADER' ? [{ severity: 'pause', why: '2 to 3 s without a leader' }] : [];
 }
 
-function effectOnBackends(machine: MachineMembers, seen: ClusterMembers): FailureEffect[] {
+function effectOnBackends(machine: MachineMembers, seen: ClusterMembers): MachineFailureImpact[] {
   const { backends, compute_nodes } = seen;
   const here = [...machine.backends, ...machine.compute_nodes].filter(({ alive }) => alive);
   if (here.length === 0) return [];
@@ -156,7 +163,7 @@ function effectOnBackends(machine: MachineMembers, seen: ClusterMembers): Failur
     : [];
 }
 
-function effectOnLowReplicaTables({ thin_tables }: ClusterMembers): FailureEffect[] {
+function effectOnLowReplicaTables({ thin_tables }: ClusterMembers): MachineFailureImpact[] {
   if (!thin_tables.known) return [{ severity: 'unknown', why: 'not known: tables not seen' }];
   const { one_replica, two_replicas, cut } = thin_tables.value;
   const count = (tables: readonly string[]): string => `${plural(tables.length, 'table')}${cut ? ' or more' : ''}`;
@@ -172,7 +179,7 @@ function effectOnLowReplicaTables({ thin_tables }: ClusterMembers): FailureEffec
 function effectOnUnhealthyTablets(
   { address }: MachineMembers,
   { tablets, thin_tables, backends }: ClusterMembers,
-): FailureEffect[] {
+): MachineFailureImpact[] {
   if (!tablets.known) return [{ severity: 'unknown', why: 'not known: replicas not seen' }];
   const unhealthy = tablets.value.unhealthy - (tablets.value.own_unhealthy ?? 0);
   if (unhealthy === 0) return [];

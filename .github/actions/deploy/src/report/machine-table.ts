@@ -7,10 +7,10 @@ import { padToWidth, type TextStyle, textWidth, truncateToWidth, wrapText } from
  * The cost of a machine's failure. `outage`: queries fail or may fail, at least for some tables. `loads`: queries go
  * on, and loads into some tables fail. `pause`: the cluster elects a leader first. `unknown`: the cost is not known.
  */
-export type FailureSeverity = 'outage' | 'loads' | 'unknown' | 'pause' | 'none';
+export type MachineFailureSeverity = 'outage' | 'loads' | 'unknown' | 'pause' | 'none';
 
-export interface FailureEffect {
-  readonly severity: FailureSeverity;
+export interface MachineFailureImpact {
+  readonly severity: MachineFailureSeverity;
   /** The text of the column IF IT FAILS, in about 35 characters at most. */
   readonly why: string;
 }
@@ -46,7 +46,7 @@ export interface MachineState {
   readonly releases: readonly string[];
   /** The usage of the fullest disk among the machine's running BEs, in percent. */
   readonly disk_percent: number | null;
-  readonly if_it_fails: FailureEffect;
+  readonly if_it_fails: MachineFailureImpact;
 }
 
 /** Returns the BEs and the CNs of a machine. */
@@ -55,7 +55,7 @@ export const nodeCounts = ({ nodes, compute_nodes }: MachineState): NodeCount[] 
 
 const HEADER = ['MACHINE', 'FE', 'BE', 'RELEASE', 'DISK', 'IF IT FAILS'];
 
-const EFFECT_STYLES: Readonly<Record<FailureSeverity, TextStyle | null>> = {
+const EFFECT_STYLES: Readonly<Record<MachineFailureSeverity, TextStyle | null>> = {
   outage: 'red',
   loads: 'yellow',
   unknown: 'yellow',

@@ -21,7 +21,7 @@ export function escapeMarkdown(text: string): string {
 const RUN_URL = /^https?:\/\/[a-z0-9.-]+(:\d{1,5})?\/[\w.-]+\/[\w.-]+\/actions\/runs\/(\d+)$/i;
 
 /** Returns a link to the page of a workflow run, or escaped text for a run from a terminal. */
-export function runLink(run: string): string {
+export function workflowRunLink(run: string): string {
   const [, , id] = RUN_URL.exec(run) ?? [];
   return id === undefined ? escapeMarkdown(run) : `[${id}](${run})`;
 }
@@ -56,7 +56,7 @@ export interface PageSection {
 }
 
 /** Returns a section that is kept whole, or not at all. */
-export const uncuttableSection = (rank: number, before: readonly string[]): PageSection => ({
+export const allOrNothingPageSection = (rank: number, before: readonly string[]): PageSection => ({
   rank,
   lines: '',
   before,
@@ -64,11 +64,11 @@ export const uncuttableSection = (rank: number, before: readonly string[]): Page
   after: [],
 });
 
-export const NO_SECTION = uncuttableSection(0, []);
+export const EMPTY_PAGE_SECTION = allOrNothingPageSection(0, []);
 
 /** Returns sentences in one of GitHub's coloured boxes. */
 export function alertBox(kind: 'CAUTION' | 'WARNING', rank: number, all: readonly string[]): PageSection {
-  if (all.length === 0) return NO_SECTION;
+  if (all.length === 0) return EMPTY_PAGE_SECTION;
   return {
     rank,
     lines: 'warnings',
@@ -82,7 +82,7 @@ export function alertBox(kind: 'CAUTION' | 'WARNING', rank: number, all: readonl
  * Returns the invisible HTML comment by which a later run finds this cluster's pull request comment or issue, to update
  * it. Cluster names consist of `[a-z0-9-]`, so the filter does not change a valid one.
  */
-export const hiddenMarker = (kind: 'plan' | 'drift', cluster: string): string =>
+export const htmlCommentMarker = (kind: 'plan' | 'drift', cluster: string): string =>
   `<!-- starrocks-ha:${kind} ${cluster.replace(/[^\w-]/g, '').slice(0, 100)} -->`;
 
 /** GitHub rejects a longer comment, issue or pull request (422). */

@@ -2,14 +2,14 @@ import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { shortenProblemDetail, withoutLogPrefix } from '../diagnose/logs.ts';
-import { messageWithPlaces, type Note } from './note.ts';
+import { messageWithHostPrefix, type Note } from './note.ts';
 import {
   type ColourMode,
   firstLines,
   SEVERITY_STYLES,
   styledText,
-  wrapBehindPrefix,
   wrapText,
+  wrapWithHangingIndent,
 } from './terminal-text.ts';
 
 const MARKS: Record<DiagnosticSeverity, string> = { error: '✗', warning: '!', notice: '·' };
@@ -23,10 +23,14 @@ const ONE_DETAIL_LINES = 3;
  * what to do.
  * @param messageLines the most lines that the message may take
  */
-export function noteOnScreen(note: Note, colour: ColourMode, messageLines = Number.POSITIVE_INFINITY): string[] {
+export function renderNoteForTerminal(
+  note: Note,
+  colour: ColourMode,
+  messageLines = Number.POSITIVE_INFINITY,
+): string[] {
   const { severity, code, detail, hint, command } = note;
   const mark = styledText(colour, SEVERITY_STYLES[severity], MARKS[severity]);
-  const text = `${messageWithPlaces(note)}${code === null ? '' : ` ${code}`}`;
+  const text = `${messageWithHostPrefix(note)}${code === null ? '' : ` ${code}`}`;
   const [head = '', ...rest] = firstLines(messageLines, wrapText(text, 2));
   const explanation = [...detailLines(detail), ...(hint === '' ? [] : wrapText(hint, 2))];
   return [
@@ -43,7 +47,7 @@ export function noteOnScreen(note: Note, colour: ColourMode, messageLines = Numb
  * @param notes the rendered lines of each note
  * @returns the kept lines, and in `omitted` a sentence that counts the other notes and ends with a space; '' if all fit
  */
-export function fitNotes(
+export function fitNotesToScreen(
   notes: readonly (readonly string[])[],
   room: number,
 ): { readonly lines: string[]; readonly omitted: string } {
@@ -59,7 +63,7 @@ export function fitNotes(
 function detailLines(detail: readonly string[]): string[] {
   const shown: string[][] = [];
   for (const line of shortenProblemDetail(detail)) {
-    const lines = firstLines(ONE_DETAIL_LINES, wrapBehindPrefix('  | ', withoutLogPrefix(line).trim()));
+    const lines = firstLines(ONE_DETAIL_LINES, wrapWithHangingIndent('  | ', withoutLogPrefix(line).trim()));
     if (shown.flat().length + lines.length > DETAIL_LINES) break;
     shown.push(lines);
   }

@@ -3,7 +3,7 @@ import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Deviation, DeviationKind } from '../planner/verify/deviation.ts';
-import { addressRangeText, indexOfAddress, withoutAddress } from './addresses.ts';
+import { addressRangeText, indexOfAddress, removeAddressFromText } from './addresses.ts';
 
 /**
  * A message for the user, with advice on what to do. Problems, diagnoses and differences from cluster.yaml are all
@@ -25,7 +25,7 @@ export interface Note {
   readonly detail: readonly string[];
   /** What to do next; '' if the message says it. */
   readonly hint: string;
-  /** A shell command that fixes the problem; '' if there is none. Only `noteOnScreen` shows it. */
+  /** A shell command that fixes the problem; '' if there is none. Only `renderNoteForTerminal` shows it. */
   readonly command: string;
 }
 
@@ -55,15 +55,15 @@ export const diagnosisNote = ({ node, code, seen, cause, todo }: Diagnosis): Not
  * Converts a difference from cluster.yaml to a note.
  * @param cluster the label to show instead of a node's name if the difference concerns the whole cluster
  */
-export const deviationNote = ({ severity, node, kind, expected, found, hint }: Deviation, cluster: string): Note =>
+export const noteFromDeviation = ({ severity, node, kind, expected, found, hint }: Deviation, cluster: string): Note =>
   newNote({ severity, places: [node ?? cluster], kind, message: `expected ${expected}, found ${found}.`, hint });
 
 /** Converts problems to notes. Machines with the same problem share one note. */
 export const mergedProblemNotes = (problems: readonly Problem[]): Note[] =>
-  mergeNotes(problems.map(problemNote)).map(withoutPlaceNamedInMessage);
+  mergeNotes(problems.map(problemNote)).map(avoidRepeatingHostInNote);
 
 /** Converts the changes that a deploy postpones to warning notes. Machines with the same reason share one note. */
-export const postponedNotes = (waiting: readonly Problem[] = []): Note[] =>
+export const postponedChangeNotes = (waiting: readonly Problem[] = []): Note[] =>
   mergedProblemNotes(waiting).map(note => ({ ...note, severity: 'warning', step: 'left for later' }));
 
 /**
@@ -87,28 +87,29 @@ export function mergeNotes(notes: readonly Note[], distinguish: (note: Note) => 
  * Avoids printing a host twice. If the note's message already names its first host, clears `places` and appends the
  * other hosts to the message: `… The same on 10.0.0.12–13.`
  */
-export function withoutPlaceNamedInMessage(note: Note): Note {
+export function avoidRepeatingHostInNote(note: Note): Note {
   const [first, ...others] = note.places;
   if (first === undefined || indexOfAddress(note.message, first) < 0) return note;
   return { ...note, places: [], message: withOtherHosts(note.message, others) };
 }
 
 /** Formats the hosts or nodes that a note is about, such as `10.0.0.11–13`; null if there are none. */
-export const notePlacesText = ({ places }: Note): string | null =>
+export const affectedHostsText = ({ places }: Note): string | null =>
   places.length === 0 ? null : addressRangeText(places);
 
 /** Returns a note's message, prefixed with the hosts that it is about: `10.0.0.11–13: The disk is full.` */
-export const messageWithPlaces = (note: Note): string => `${colonPrefix(notePlacesText(note))}${note.message}`;
+export const messageWithHostPrefix = (note: Note): string =>
+  `${colonSeparatedPrefix(affectedHostsText(note))}${note.message}`;
 
 /** Returns the parts that are not null, each with a colon behind it: `10.0.0.11: observe: `. */
-export const colonPrefix = (...parts: readonly (string | null)[]): string =>
+export const colonSeparatedPrefix = (...parts: readonly (string | null)[]): string =>
   parts.map(part => (part === null ? '' : `${part}: `)).join('');
 
 /**
  * Joins sentences that differ only in the machine's address: `… on 10.0.0.11 … The same on 10.0.0.12–13.`
  * @param addresses of all machines
  */
-export function mergeSentences(texts: readonly string[], addresses: ReadonlySet<string>): string[] {
+export function mergeSentencesAcrossHosts(texts: readonly string[], addresses: ReadonlySet<string>): string[] {
   const told = texts.map(text => ({ text, host: firstAddress(text, addresses) }));
   return [...groupBy(told, ({ text, host }) => keyWithoutHost(text, host)).values()].map(([{ text }, ...others]) => {
     const hosts = others.flatMap(({ host }) => host ?? []);
@@ -125,7 +126,7 @@ const withOtherHosts = (text: string, others: readonly string[]): string =>
  * from texts that have no host.
  */
 const keyWithoutHost = (text: string, host: string | null): string =>
-  host === null ? text : `${withoutAddress(text, host)}\0`;
+  host === null ? text : `${removeAddressFromText(text, host)}\0`;
 
 function firstAddress(text: string, addresses: ReadonlySet<string>): string | null {
   const named = [...addresses].filter(address => indexOfAddress(text, address) >= 0);

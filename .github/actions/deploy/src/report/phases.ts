@@ -1,12 +1,12 @@
 import { compareAddresses } from '#compiler/contract/address.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import { groupBy } from '../base/group-by.ts';
-import type { WaveImpact } from '../planner/plan/impact.ts';
+import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import { expectedSeconds } from '../planner/plan/timeline.ts';
-import { isTool } from '../planner/world/placement.ts';
+import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
 import { type Step, type StepAction, stepTitle } from '../planner/world/step.ts';
-import { addressCell } from './addresses.ts';
-import { escapeMarkdown, markdownHeader, markdownRow, NO_SECTION, type PageSection } from './markdown.ts';
+import { addressRangesAsMarkdown } from './addresses.ts';
+import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type PageSection } from './markdown.ts';
 import type { PlannedStep, StepOutcome, StepReport, WaveReport } from './run-report.ts';
 
 /**
@@ -43,7 +43,7 @@ interface WaveGroup {
   copies: number;
 }
 
-export function planPhases(all: readonly WaveReport[]): PlanPhase[] {
+export function groupWavesIntoPhases(all: readonly WaveReport[]): PlanPhase[] {
   const groups: WaveGroup[] = [];
   const told = new Set<string>();
   let waiting: string[] = [];
@@ -82,7 +82,13 @@ const phaseKey = ({ title, steps }: WaveReport): string =>
   JSON.stringify([title, [...new Set(steps.map(({ action, service }) => `${action} ${kindOf(service)}`))].sort()]);
 
 const kindOf = (service: string | null): 'FE' | 'BE' | 'tool' | 'machine' =>
-  service === null ? 'machine' : isTool(service) ? 'tool' : service === 'starrocks-fe' ? 'FE' : 'BE';
+  service === null
+    ? 'machine'
+    : isProxyOrMonitoringService(service)
+      ? 'tool'
+      : service === 'starrocks-fe'
+        ? 'FE'
+        : 'BE';
 
 function phaseOf({ waves, before, afterwards, copies }: WaveGroup): PlanPhase {
   const steps = waves.flatMap(wave => wave.steps);
@@ -135,15 +141,17 @@ function remainingCapacity(waves: readonly WaveReport[]): string[] {
   if (worst === undefined) return [];
   const own = new Set(waves.flatMap(({ steps }) => steps.map(({ host, service }) => `${host}/${service}`)));
   const others = [...new Set(impacts.flatMap(({ down }) => down))].filter(node => !own.has(node));
-  const [, ...left] = impactClauses(worst);
+  const [, ...left] = availabilityImpactPhrases(worst);
   return [...left, ...(others.length === 0 ? [] : [`also down: ${others.join(', ')}`])];
 }
 
-const spareNodes = ({ quorum, replicas }: WaveImpact): number =>
+const spareNodes = ({ quorum, replicas }: WaveAvailabilityImpact): number =>
   Math.min(quorum === null ? 99 : quorum.up - quorum.needed, replicas?.left ?? 99);
 
 /** Converts a planner step to its form in reports, which has a title and an expected duration. */
-export function plannedStep(step: Pick<Step, 'action' | 'host' | 'service' | 'reason' | 'operations'>): PlannedStep {
+export function toPlannedStepReport(
+  step: Pick<Step, 'action' | 'host' | 'service' | 'reason' | 'operations'>,
+): PlannedStep {
   const { action, host, service, reason } = step;
   return { title: stepTitle(step), action, host, service, reason, seconds: expectedSeconds(step) };
 }
@@ -154,7 +162,7 @@ const MAX_NAMED_NODES = 4;
  * Returns phrases that name the nodes that are down during one wave of parallel steps, and say how many FEs and
  * replicas stay available; [] if no node is down.
  */
-export function impactClauses(impact: WaveImpact | null): string[] {
+export function availabilityImpactPhrases(impact: WaveAvailabilityImpact | null): string[] {
   if (impact === null || impact.down.length === 0) return [];
   const { down, quorum, replicas, next_failure } = impact;
   const fe = down.some(node => node.endsWith('/starrocks-fe'));
@@ -169,7 +177,7 @@ export function impactClauses(impact: WaveImpact | null): string[] {
 }
 
 /** Returns one sentence for each effect that the plan has on the cluster's clients; [] if there is none. */
-export const clientEffectSentences = (waves: readonly Pick<WaveReport, 'impact'>[]): string[] => [
+export const describeImpactOnClients = (waves: readonly Pick<WaveReport, 'impact'>[]): string[] => [
   ...new Set(waves.flatMap(({ impact }) => impact?.clients ?? [])),
 ];
 
@@ -178,8 +186,8 @@ export const clientEffectSentences = (waves: readonly Pick<WaveReport, 'impact'>
  * @param steps outcomes of the steps; [] for a plan that has not run
  */
 export function phaseTable(waves: readonly WaveReport[], steps: readonly StepReport[] = []): PageSection {
-  const all = planPhases(waves);
-  if (all.length === 0) return NO_SECTION;
+  const all = groupWavesIntoPhases(waves);
+  if (all.length === 0) return EMPTY_PAGE_SECTION;
   const outcomes = new Map(steps.filter(({ outcome }) => outcome !== 'planned').map(one => [one.title, one.outcome]));
   const last = outcomes.size === 0 ? 'Takes about' : 'Outcome';
   return {
@@ -190,7 +198,7 @@ export function phaseTable(waves: readonly WaveReport[], steps: readonly StepRep
       markdownRow([
         String(at + 1),
         whatCell(phase),
-        addressCell(phase.hosts),
+        addressRangesAsMarkdown(phase.hosts),
         phase.remaining.map(escapeMarkdown).join('<br>'),
         outcomes.size === 0 ? durationCell(phase.seconds) : outcomeCell(phase, outcomes),
       ]),
@@ -203,7 +211,7 @@ const UPLOAD_NOTICE =
   'First, the deploy uploads files and pulls images on every machine: if that fails, no node is touched. Nodes with much data take longer.';
 
 function clientEffectLines(waves: readonly WaveReport[]): string[] {
-  const noticed = clientEffectSentences(waves).map(one => `- ${escapeMarkdown(one)}`);
+  const noticed = describeImpactOnClients(waves).map(one => `- ${escapeMarkdown(one)}`);
   return noticed.length === 0 ? [] : ['Clients notice this:', '', ...noticed, ''];
 }
 

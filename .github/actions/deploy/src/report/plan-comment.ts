@@ -3,29 +3,29 @@ import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { FileChange } from '../planner/review/file-changes.ts';
 import type { HostTableRow } from '../planner/review/host-rows.ts';
-import type { Review, ReviewedWave } from '../planner/review/review.ts';
+import type { Review, WaveWithImpact } from '../planner/review/review.ts';
 import type { DeploySettingChange } from '../planner/review/setting-changes.ts';
-import { addressCell, addressRangeText } from './addresses.ts';
+import { addressRangesAsMarkdown, addressRangeText } from './addresses.ts';
 import { ganttDrawing } from './gantt.ts';
 import {
   alertBox,
+  allOrNothingPageSection,
   codeFence,
+  EMPTY_PAGE_SECTION,
   escapeMarkdown,
   GITHUB_TEXT_LIMIT,
-  hiddenMarker,
+  htmlCommentMarker,
   markdownHeader,
   markdownPage,
   markdownRow,
-  NO_SECTION,
   type PageSection,
-  uncuttableSection,
 } from './markdown.ts';
 import { mergedProblemNotes, problemNote } from './note.ts';
-import { noteInBox, postponedChangesBox } from './note-markdown.ts';
-import { phaseTable, plannedStep } from './phases.ts';
+import { noteAsAlertBoxLine, postponedChangesBox } from './note-markdown.ts';
+import { phaseTable, toPlannedStepReport } from './phases.ts';
 import { memberChangesTable } from './row-changes.ts';
 
-export const planCommentMarker = (cluster: string): string => hiddenMarker('plan', cluster);
+export const planCommentMarker = (cluster: string): string => htmlCommentMarker('plan', cluster);
 
 export interface PlanCommentContext {
   /** The full hash of the commit under review, which is compared with `base`; '' if that commit does not exist yet. */
@@ -46,7 +46,7 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
     return [planCommentMarker(review.cluster), `✅ **${headingText(review)}** ${forCommit(context)}`, ''].join('\n');
   }
   const sections = [
-    uncuttableSection(0, [
+    allOrNothingPageSection(0, [
       planCommentMarker(review.cluster),
       `## ${headingEmoji(review)} ${headingText(review)}`,
       '',
@@ -68,7 +68,7 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
     ),
     drawingSection(ganttDrawing(review.timeline), 'Expected time', ''),
     diffsSection(review.changes),
-    uncuttableSection(1, [footer(review), '']),
+    allOrNothingPageSection(1, [footer(review), '']),
   ];
   return markdownPage(
     sections,
@@ -84,7 +84,7 @@ export const failedPlanComment = (cluster: string, problem: Problem, commit: str
     `## ❌ ${escapeMarkdown(cluster)}: planning failed`,
     '',
     '> [!CAUTION]',
-    noteInBox(problemNote(problem)),
+    noteAsAlertBoxLine(problemNote(problem)),
     '> The earlier plan in this comment is no longer valid.  ',
     '',
     forCommit({ commit }),
@@ -114,12 +114,12 @@ const headingText = ({ cluster, headline }: Review): string =>
   `${escapeMarkdown(cluster)}: ${escapeMarkdown(headline)}`;
 
 function refusalBox(all: readonly Problem[]): PageSection {
-  if (all.length === 0) return NO_SECTION;
+  if (all.length === 0) return EMPTY_PAGE_SECTION;
   return {
     rank: 1,
     lines: 'reasons',
     before: ['> [!CAUTION]', '> **A deploy would refuse this.**  '],
-    body: mergedProblemNotes(all).map(noteInBox),
+    body: mergedProblemNotes(all).map(noteAsAlertBoxLine),
     after: [''],
   };
 }
@@ -138,7 +138,7 @@ const CHANGE_LABELS: Record<HostTableRow['change'], string> = {
 function machinesSection(all: readonly HostTableRow[]): PageSection {
   const touched = all.filter(host => host.change !== 'unchanged');
   const rest = all.length - touched.length;
-  if (touched.length === 0) return NO_SECTION;
+  if (touched.length === 0) return EMPTY_PAGE_SECTION;
   const come = touched.some(host => host.change === 'new');
   // Collapse the table if machines are only changed, because the list of steps already shows those changes.
   const closed = touched.every(host => host.change === 'changed');
@@ -156,7 +156,7 @@ function machinesSection(all: readonly HostTableRow[]): PageSection {
     ],
     body: [...alike.values()].map(([host, ...others]) =>
       markdownRow([
-        addressCell([host, ...others].map(({ address }) => address)),
+        addressRangesAsMarkdown([host, ...others].map(({ address }) => address)),
         CHANGE_LABELS[host.change],
         escapeMarkdown(host.role),
         ...(come ? [escapeMarkdown(host.ports)] : []),
@@ -170,7 +170,7 @@ function machinesSection(all: readonly HostTableRow[]): PageSection {
 /** Lists changes to settings of the deploy itself, which appear in no diff of a machine's files. */
 const settingsSection = (all: readonly DeploySettingChange[]): PageSection =>
   all.length === 0
-    ? NO_SECTION
+    ? EMPTY_PAGE_SECTION
     : {
         rank: 3,
         lines: 'settings',
@@ -186,11 +186,11 @@ const settingsSection = (all: readonly DeploySettingChange[]): PageSection =>
         after: [''],
       };
 
-const phasesSection = (all: readonly ReviewedWave[]): PageSection =>
-  phaseTable(all.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) })));
+const phasesSection = (all: readonly WaveWithImpact[]): PageSection =>
+  phaseTable(all.map(wave => ({ ...wave, steps: wave.steps.map(toPlannedStepReport) })));
 
 function drawingSection(lines: readonly string[] | null, summary: string, otherwise: string): PageSection {
-  if (lines === null && otherwise === '') return NO_SECTION;
+  if (lines === null && otherwise === '') return EMPTY_PAGE_SECTION;
   const before =
     lines === null
       ? [otherwise, '']

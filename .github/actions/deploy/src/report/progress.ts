@@ -38,7 +38,7 @@ const taskText = ({ service, doing }: ProgressEvent): string =>
   escapeControlCharacters(service === null ? doing : `${service}: ${doing}`);
 
 /** Returns one line for each busy host. If there are too many for the screen, the longest tasks stay. */
-export function progressFrame(
+export function renderProgressLines(
   events: readonly ProgressEvent[],
   { size, now, colour }: Omit<ProgressScreen, 'write'>,
 ): string[] {
@@ -57,7 +57,7 @@ export function progressFrame(
 }
 
 /** Draws one line for each busy host, with its task and time, and replaces it in place. */
-export function liveProgress(screen: ProgressScreen): ProgressView {
+export function createLiveProgressView(screen: ProgressScreen): ProgressView {
   const events = new Map<string, ProgressEvent>();
   let drawn = 0;
   /** The output that is held back while the view is hidden; null while the view is visible. */
@@ -68,7 +68,7 @@ export function liveProgress(screen: ProgressScreen): ProgressView {
       kept += above;
       return;
     }
-    const lines = progressFrame([...events.values()], screen);
+    const lines = renderProgressLines([...events.values()], screen);
     screen.write(`${clear()}${above}${lines.map(line => `${line}\n`).join('')}`);
     drawn = lines.length;
   };
@@ -100,7 +100,7 @@ export function liveProgress(screen: ProgressScreen): ProgressView {
 /**
  * Returns a progress view for logs, which cannot redraw lines. It prints one line per event, starting with the host.
  */
-export function plainProgress({ write }: Pick<ProgressScreen, 'write'>): ProgressView {
+export function createLogProgressView({ write }: Pick<ProgressScreen, 'write'>): ProgressView {
   const last = new Map<string, string>();
   return {
     show(event) {

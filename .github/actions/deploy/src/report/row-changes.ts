@@ -2,11 +2,11 @@ import { plural } from '#compiler/diagnostics/wording.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { ExpectedMemberChanges, MemberChange } from '../planner/world/rows.ts';
 import { addressRangeText } from './addresses.ts';
-import { escapeMarkdown, markdownHeader, markdownRow, NO_SECTION, type PageSection } from './markdown.ts';
+import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type PageSection } from './markdown.ts';
 
 /** Returns the changes of SHOW FRONTENDS and SHOW BACKENDS as a table. */
 export function memberChangesTable(rows: ExpectedMemberChanges | null): PageSection {
-  if (rows === null || rows.changes.length === 0) return NO_SECTION;
+  if (rows === null || rows.changes.length === 0) return EMPTY_PAGE_SECTION;
   return {
     rank: 5,
     lines: 'rows',
@@ -18,7 +18,7 @@ export function memberChangesTable(rows: ExpectedMemberChanges | null): PageSect
     body: groupRows(rows.changes).map(({ names, before, after }) =>
       markdownRow([escapeMarkdown(names), escapeMarkdown(before ?? '—'), escapeMarkdown(after ?? '—')]),
     ),
-    after: ['', unchangedMembersText(rows), '', '</details>', ''],
+    after: ['', unchangedNodeCountSentence(rows), '', '</details>', ''],
   };
 }
 
@@ -41,7 +41,7 @@ function groupRows(all: readonly MemberChange[]): RowGroup[] {
 /** Matches the name of an FE or BE, such as `BE 10.0.0.1:9050` or `BE [fd00::1]:9050`: its kind, host and port. */
 const ROW_NAME = /^([FB]E) \[?(.+?)\]?:(\d+)$/;
 
-export function unchangedMembersText({ changes, unchanged }: ExpectedMemberChanges): string {
+export function unchangedNodeCountSentence({ changes, unchanged }: ExpectedMemberChanges): string {
   if (changes.length === 0) return `All ${plural(unchanged, 'row')} stay as they are: a restart does not change them.`;
   if (unchanged === 0) return 'There are no other rows.';
   return `${plural(unchanged, 'row')} ${unchanged === 1 ? 'stays' : 'stay'} as before.`;

@@ -3,13 +3,13 @@ import { timelineLines } from './gantt.ts';
 import { interruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';
 import { nodeTable, type TableWidthLimit, UNLIMITED_TABLE_WIDTH } from './node-table.ts';
-import { deviationNote, diagnosisNote, type Note, postponedNotes, problemNote, warningNote } from './note.ts';
-import { noteInLog } from './note-log.ts';
-import { clientEffectSentences, impactClauses } from './phases.ts';
-import { unchangedMembersText } from './row-changes.ts';
+import { diagnosisNote, type Note, noteFromDeviation, postponedChangeNotes, problemNote, warningNote } from './note.ts';
+import { renderNoteForLog } from './note-log.ts';
+import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
+import { unchangedNodeCountSentence } from './row-changes.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import { type ColourMode, mysqlTable, padToWidth, styledText, type TextStyle, textWidth } from './terminal-text.ts';
-import { hostOutcomeText, isFailedOutcome, runVerdict, stepDurationText } from './verdict.ts';
+import { hostOutcomeText, isFailedOutcome, runResultSentence, stepDurationText } from './verdict.ts';
 
 const HOST_STYLES: Record<HostOutcome, TextStyle> = {
   applied: 'green',
@@ -29,9 +29,13 @@ const STEP_STYLES: Record<StepOutcome, TextStyle> = {
 };
 
 /** Returns the run as plain text for a terminal or a log. Each line about a host starts with its address. */
-export function runLog(report: RunReport, colour: ColourMode, room: TableWidthLimit = UNLIMITED_TABLE_WIDTH): string {
+export function renderRunAsPlainText(
+  report: RunReport,
+  colour: ColourMode,
+  room: TableWidthLimit = UNLIMITED_TABLE_WIDTH,
+): string {
   const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
-  const logged = (notes: readonly Note[]) => notes.map(note => noteInLog(note, colour));
+  const logged = (notes: readonly Note[]) => notes.map(note => renderNoteForLog(note, colour));
   const blocks = [
     report.steps.map(step => {
       const time = stepDurationText(step);
@@ -52,14 +56,14 @@ export function runLog(report: RunReport, colour: ColourMode, room: TableWidthLi
       mysqlTable(report.proxies ?? []),
       mysqlTable(report.tools ?? []),
     ].filter(table => table !== ''),
-    logged(report.findings.map(finding => deviationNote(finding, report.cluster))),
+    logged(report.findings.map(finding => noteFromDeviation(finding, report.cluster))),
     logged(report.diagnoses.map(diagnosisNote)),
-    logged(postponedNotes(report.waiting)),
+    logged(postponedChangeNotes(report.waiting)),
     logged(report.problems.map(problemNote)),
     report.advice.map(one => paint('dim', escapeControlCharacters(one))),
     [
       ...(report.interruption === undefined ? [] : [escapeControlCharacters(interruptionText(report.interruption))]),
-      paint(isFailedOutcome(report.outcome) ? 'red' : 'green', escapeControlCharacters(runVerdict(report))),
+      paint(isFailedOutcome(report.outcome) ? 'red' : 'green', escapeControlCharacters(runResultSentence(report))),
     ],
   ];
   return `${blocks
@@ -70,7 +74,7 @@ export function runLog(report: RunReport, colour: ColourMode, room: TableWidthLi
 
 const impactLines = ({ waves }: RunReport): string[] => {
   const lines = waves.flatMap(({ title, impact }) => {
-    const told = impactClauses(impact);
+    const told = availabilityImpactPhrases(impact);
     return told.length === 0 ? [] : [`${title}: ${told.join('; ')}`];
   });
   const shown = lines.slice(0, MAX_WAVES).map(escapeControlCharacters);
@@ -82,7 +86,7 @@ const impactLines = ({ waves }: RunReport): string[] => {
 const MAX_WAVES = 12;
 
 function clientLines({ waves }: RunReport): string[] {
-  const noticed = clientEffectSentences(waves).map(escapeControlCharacters);
+  const noticed = describeImpactOnClients(waves).map(escapeControlCharacters);
   return noticed.length === 0 ? [] : ['Clients notice this:', ...noticed];
 }
 
@@ -93,7 +97,7 @@ function rowLines({ rows }: RunReport): string[] {
   return [
     'Rows of the cluster, before and after:',
     ...changes.map(escapeControlCharacters),
-    unchangedMembersText(rows),
+    unchangedNodeCountSentence(rows),
   ];
 }
 

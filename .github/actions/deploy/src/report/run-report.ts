@@ -2,7 +2,7 @@ import type { Problem } from '../base/error.ts';
 import type { Verb } from '../base/verbs.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Approval } from '../planner/plan/approval.ts';
-import type { WaveImpact } from '../planner/plan/impact.ts';
+import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import type { TimelineBar } from '../planner/plan/timeline.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
@@ -75,7 +75,7 @@ export interface PlannedStep extends Pick<Step, 'action' | 'host' | 'service' | 
 export interface WaveReport {
   readonly title: string;
   readonly steps: readonly PlannedStep[];
-  readonly impact: WaveImpact | null;
+  readonly impact: WaveAvailabilityImpact | null;
 }
 
 /**

@@ -2,35 +2,35 @@ import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import { VERBS } from '../base/verbs.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import { withoutLogPrefix, withoutNumbers } from '../diagnose/logs.ts';
-import type { WaveImpact } from '../planner/plan/impact.ts';
+import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import type { Review } from '../planner/review/review.ts';
 import { roughDuration } from '../planner/verify/time-span.ts';
 import { addressRangeText } from './addresses.ts';
 import { interruptionText } from './interruption-text.ts';
 import { type MachineState, machineTable } from './machine-table.ts';
 import {
-  deviationNote,
+  avoidRepeatingHostInNote,
   diagnosisNote,
   mergedProblemNotes,
   mergeNotes,
   type Note,
+  noteFromDeviation,
   noticeNote,
-  postponedNotes,
+  postponedChangeNotes,
   warningNote,
-  withoutPlaceNamedInMessage,
 } from './note.ts';
-import { fitNotes, noteOnScreen } from './note-screen.ts';
-import { clientEffectSentences, plannedStep, planPhases } from './phases.ts';
+import { fitNotesToScreen, renderNoteForTerminal } from './note-screen.ts';
+import { describeImpactOnClients, groupWavesIntoPhases, toPlannedStepReport } from './phases.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
 import {
   type ColourMode,
   firstLines,
   styledText,
   type TextStyle,
-  wrapBehindPrefix,
   wrapText,
+  wrapWithHangingIndent,
 } from './terminal-text.ts';
-import { isFailedOutcome, runVerdict } from './verdict.ts';
+import { isFailedOutcome, runResultSentence } from './verdict.ts';
 
 /** The lines that a report may take on a 24-line terminal. The rest is for a question and the next shell prompt. */
 const SCREEN_LINES = 21;
@@ -48,13 +48,13 @@ interface ScreenContent {
 }
 
 /** Renders a run's report for an 80 × 24 terminal: the result, the most important notes, and how to see the rest. */
-export function runScreen(report: RunReport, colour: ColourMode): string {
+export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): string {
   const { waves, steps, machines = [] } = report;
   const hasRun = steps.some(({ started }) => started !== null);
   const plan = hasRun || machines.length > 0 ? [] : waves;
   return renderScreen(
     {
-      answer: runVerdict(report),
+      answer: runResultSentence(report),
       waves: plan,
       machines,
       notes: runNotes(report, plan),
@@ -66,11 +66,11 @@ export function runScreen(report: RunReport, colour: ColourMode): string {
 }
 
 /** Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal. */
-export function reviewScreen({ cluster, headline, ...review }: Review, colour: ColourMode): string {
-  const waves = review.waves.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) }));
+export function renderReviewSummaryScreen({ cluster, headline, ...review }: Review, colour: ColourMode): string {
+  const waves = review.waves.map(wave => ({ ...wave, steps: wave.steps.map(toPlannedStepReport) }));
   const notes = [
     ...mergedProblemNotes(review.problems),
-    ...postponedNotes(review.waiting),
+    ...postponedChangeNotes(review.waiting),
     ...review.dangers.map(warningNote),
     ...effectNotes(waves),
   ];
@@ -83,7 +83,7 @@ const effectNotes = (waves: readonly WaveReport[]): Note[] => {
   // Drop a warning whose text is contained in another, longer warning.
   const isPart = (text: string) => (other: string) =>
     other !== text && other.toLowerCase().includes(text.toLowerCase().replace(/\.$/, ''));
-  return [...failures.filter(text => !failures.some(isPart(text))), ...clientEffectSentences(waves)].map(warningNote);
+  return [...failures.filter(text => !failures.some(isPart(text))), ...describeImpactOnClients(waves)].map(warningNote);
 };
 
 /** Keeps only the first diagnosis of each node, which is its most likely cause. */
@@ -117,15 +117,15 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   const isLeaderExplained = isStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
   const deviations = findings
     .filter(({ node, kind }) => !isDiagnosed(node?.split('/')[0] ?? null) && !(isLeaderExplained && kind === 'unknown'))
-    .map(finding => deviationNote(finding, 'The cluster'));
+    .map(finding => noteFromDeviation(finding, 'The cluster'));
   return [
     ...(report.uncommitted === true && plan.length > 0 ? [warningNote(UNCOMMITTED)] : []),
-    ...causes.map(withoutPlaceNamedInMessage),
+    ...causes.map(avoidRepeatingHostInNote),
     // Skip problems of diagnosed machines, except those with detail lines: only they show the log of a failed step.
     ...mergedProblemNotes(report.problems.filter(({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0)),
     ...deviations.filter(({ severity }) => severity === 'error'),
     ...(machines !== undefined && headline !== undefined ? [warningNote(`A deploy ${headline}.`)] : []),
-    ...postponedNotes(waiting.filter(({ host }) => !isDiagnosed(host))),
+    ...postponedChangeNotes(waiting.filter(({ host }) => !isDiagnosed(host))),
     ...report.dangers.map(warningNote),
     // Leave out the effects of stopping the whole cluster, because the confirmation question names them.
     ...(stopsWholeCluster(report) ? [] : effectNotes(plan)),
@@ -148,8 +148,8 @@ function renderScreen(
     machines.length === 0 ? [] : firstLines(12, machineTable(machines, paint)),
   ].filter(lines => lines.length > 0);
   const room = SCREEN_LINES - fixed.flat().length - fixed.length - 2;
-  const shown = fitNotes(
-    notes.map(note => noteOnScreen(note, colour)),
+  const shown = fitNotesToScreen(
+    notes.map(note => renderNoteForTerminal(note, colour)),
     room,
   );
   const footer = `${shown.omitted}${more}`;
@@ -160,17 +160,17 @@ function renderScreen(
 }
 
 function phaseLines(waves: readonly WaveReport[]): string[] {
-  const all = planPhases(waves);
+  const all = groupWavesIntoPhases(waves);
   const lines = all.slice(0, MAX_PHASES).flatMap(({ title: what, hosts }, at) => {
     const where = hosts.length < 2 ? '' : `: ${addressRangeText(hosts)}`;
-    return wrapBehindPrefix(`  ${at + 1}. `, `${what}${where}`);
+    return wrapWithHangingIndent(`  ${at + 1}. `, `${what}${where}`);
   });
   return all.length > MAX_PHASES ? [...lines, `  … and ${all.length - MAX_PHASES} more`] : lines;
 }
 
 /** Returns a sentence with the expected duration. It excludes uploads and image pulls, whose time is unpredictable. */
 function durationSentence(waves: readonly WaveReport[]): string {
-  const all = planPhases(waves);
+  const all = groupWavesIntoPhases(waves);
   if (all.length === 0) return '';
   const seconds = all.map(phase => phase.seconds);
   // A step without an estimate makes the sum unknown.
@@ -198,5 +198,5 @@ export function confirmationQuestion(report: RunReport): string {
 const stopsWholeCluster = ({ mode, waves }: Pick<RunReport, 'mode' | 'waves'>): boolean =>
   VERBS[mode].intent === 'stop' && waves.some(({ impact }) => impact !== null && isOutage(impact));
 
-const isOutage = ({ quorum, replicas }: WaveImpact): boolean =>
+const isOutage = ({ quorum, replicas }: WaveAvailabilityImpact): boolean =>
   (quorum !== null && quorum.up < quorum.needed) || (replicas !== null && replicas.away > 0 && replicas.left === 0);

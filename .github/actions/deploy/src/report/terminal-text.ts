@@ -79,7 +79,7 @@ export const PAGE_WIDTH = 80;
  * Wraps a text with a hanging indent: the first line starts with `prefix`, such as `1. `, and the others are indented
  * by its width. The prefix must not contain colour codes.
  */
-export function wrapBehindPrefix(prefix: string, text: string): string[] {
+export function wrapWithHangingIndent(prefix: string, text: string): string[] {
   const [first = '', ...rest] = wrapText(text, textWidth(prefix));
   return [`${prefix}${first.trimStart()}`, ...rest];
 }

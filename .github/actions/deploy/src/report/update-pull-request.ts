@@ -2,7 +2,7 @@ import type { Review } from '../planner/review/review.ts';
 import { codeFence, escapeMarkdown, GITHUB_TEXT_LIMIT } from './markdown.ts';
 import { planComment } from './plan-comment.ts';
 
-export interface UpdateDetails {
+export interface SelfUpdateDetails {
   readonly from: string;
   readonly to: string;
   /** The changelog between the two releases. */
@@ -16,12 +16,12 @@ export interface UpdateDetails {
   readonly base: string;
 }
 
-export const updatePullRequestTitle = (to: string): string => `Update starrocks-ha to ${to}`;
+export const selfUpdatePullRequestTitle = (to: string): string => `Update starrocks-ha to ${to}`;
 
 /**
  * Renders the pull request of an update: what is new, what a person has to do, and what a deploy of it would restart.
  */
-export function updatePullRequestBody({
+export function selfUpdatePullRequestBody({
   from,
   to,
   notes,
@@ -30,7 +30,7 @@ export function updatePullRequestBody({
   patches,
   reviews,
   base,
-}: UpdateDetails): string {
+}: SelfUpdateDetails): string {
   const byHand =
     patches.length === 0
       ? []

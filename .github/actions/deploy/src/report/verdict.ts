@@ -5,7 +5,7 @@ import { causeText } from '../diagnose/diagnosis.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { addressRangeText, indexOfAddress } from './addresses.ts';
 import { isLeaderUnknown, type MachineState, nodeCounts } from './machine-table.ts';
-import { deviationNote, notePlacesText } from './note.ts';
+import { affectedHostsText, noteFromDeviation } from './note.ts';
 import type { HostOutcome, RunOutcome, RunReport } from './run-report.ts';
 
 const HOST_OUTCOME_TEXTS: Record<HostOutcome, string> = {
@@ -20,7 +20,7 @@ const HOST_OUTCOME_TEXTS: Record<HostOutcome, string> = {
 export const hostOutcomeText = (outcome: HostOutcome): string => HOST_OUTCOME_TEXTS[outcome];
 
 /** Whether a deploy of this refused plan would still change some hosts before it fails. */
-export const wouldDeployPartly = ({ outcome, hosts }: Pick<RunReport, 'outcome' | 'hosts'>): boolean =>
+export const wouldDeploySomeHostsOnly = ({ outcome, hosts }: Pick<RunReport, 'outcome' | 'hosts'>): boolean =>
   outcome === 'refused' && hosts.some(host => host.outcome === 'planned');
 
 /** Whether the problem is that a machine did not answer. Such a problem does not stop the run on other machines. */
@@ -39,14 +39,14 @@ const lacksOnlyUnreachedHosts = ({ steps, problems }: RunReport): boolean =>
  */
 export const failsWorkflowJob = (report: RunReport): boolean =>
   report.undone === true ||
-  (isFailedOutcome(report.outcome) && !(VERBS[report.mode].isPreview && wouldDeployPartly(report)));
+  (isFailedOutcome(report.outcome) && !(VERBS[report.mode].isPreview && wouldDeploySomeHostsOnly(report)));
 
 /** Whether the run changed something, or found something that a deploy would do now. */
 export const hasChanges = (report: RunReport): boolean => {
   const { outcome, steps, findings, waiting = [] } = report;
   return (
     outcome === 'changed' ||
-    wouldDeployPartly(report) ||
+    wouldDeploySomeHostsOnly(report) ||
     (outcome === 'differs' &&
       (waiting.length === 0 || steps.length > 0 || findings.some(({ severity }) => severity === 'error')))
   );
@@ -55,7 +55,7 @@ export const hasChanges = (report: RunReport): boolean => {
 export const isFailedOutcome = (outcome: RunOutcome): boolean => outcome === 'failed' || outcome === 'refused';
 
 /** Returns the one-sentence result of a run, which is the headline of its reports. */
-export function runVerdict(report: RunReport): string {
+export function runResultSentence(report: RunReport): string {
   const { cluster, outcome, mode, headline } = report;
   const others = othersDiffer(report);
   const nodes = nodesOf(report);
@@ -103,7 +103,7 @@ function noLeaderText({ frontends, machines = [] }: RunReport): string {
 export function failureTitle(report: RunReport): string {
   const { cluster, mode, outcome, problems, findings, headline } = report;
   const host = problems[0]?.host ?? findings.find(({ severity }) => severity === 'error')?.node ?? null;
-  if (wouldDeployPartly(report) || lacksOnlyUnreachedHosts(report))
+  if (wouldDeploySomeHostsOnly(report) || lacksOnlyUnreachedHosts(report))
     return `${cluster}: ${headline ?? 'a deploy does everything else'}, and then fails on ${host}`;
   if (outcome === 'refused')
     return `${cluster}: ${VERBS[mode].isPreview ? 'a deploy would be' : mode} refused, nothing was changed`;
@@ -218,7 +218,7 @@ function handVerdict({
 const drainingText = ({ findings: found }: RunReport): string =>
   found.flatMap(one => (one.kind === 'draining' ? [`${one.node}, ${one.found}`] : [])).join('; ');
 
-export function hostCountsText({ hosts }: Pick<RunReport, 'hosts'>): string {
+export function hostOutcomeCountsText({ hosts }: Pick<RunReport, 'hosts'>): string {
   const outcomes = [...new Set(hosts.map(host => host.outcome))];
   return outcomes.map(one => `${hosts.filter(host => host.outcome === one).length} ${hostOutcomeText(one)}`).join(', ');
 }
@@ -236,8 +236,8 @@ function firstReason({ problems, diagnoses, findings }: RunReport, title = ''): 
   if (found !== undefined) return at(found.node, causeText(found));
   const finding = findings.find(one => one.severity === 'error') ?? findings.find(isBackupDeviation);
   if (finding === undefined) return 'No reason was reported.';
-  const note = deviationNote(finding, 'The cluster');
-  return at(notePlacesText(note), note.message);
+  const note = noteFromDeviation(finding, 'The cluster');
+  return at(affectedHostsText(note), note.message);
 }
 
 /** Formats milliseconds: `1m 05s`, `12s`, `0.4s`. */

@@ -1,6 +1,13 @@
 import { capitalize } from '#compiler/diagnostics/wording.ts';
 import { escapeControlCharacters, shortenText } from '../base/safe-text/visible.ts';
-import { deviationNote, type Note, notePlacesText, postponedNotes, problemNote, warningNote } from './note.ts';
+import {
+  affectedHostsText,
+  type Note,
+  noteFromDeviation,
+  postponedChangeNotes,
+  problemNote,
+  warningNote,
+} from './note.ts';
 import type { RunReport } from './run-report.ts';
 
 /**
@@ -31,8 +38,8 @@ const MAX_MESSAGE_LENGTH = 4096;
 export function runAnnotations(report: RunReport): Annotation[] {
   const notes = [
     ...report.problems.map(problemNote),
-    ...postponedNotes(report.waiting),
-    ...report.findings.map(finding => deviationNote(finding, report.cluster)),
+    ...postponedChangeNotes(report.waiting),
+    ...report.findings.map(finding => noteFromDeviation(finding, report.cluster)),
     ...report.dangers.map(danger => ({ ...warningNote(danger), places: [report.cluster] })),
   ];
   return limitAnnotations(notes.map(noteAsAnnotation));
@@ -44,7 +51,7 @@ export const limitAnnotations = (all: readonly Annotation[]): Annotation[] =>
 
 function noteAsAnnotation(note: Note): Annotation {
   const { severity, step, kind, code, message, detail, hint } = note;
-  const title = [code, kind, notePlacesText(note), step].filter(part => part !== null).join(', ');
+  const title = [code, kind, affectedHostsText(note), step].filter(part => part !== null).join(', ');
   // The message of a note with a `kind` starts in lower case, because it normally follows that kind. Here the kind is
   // in the title, so capitalize the message.
   const sentence = kind === null ? message : capitalize(message);

@@ -2,7 +2,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { Plan } from '../planner/plan/plan.ts';
-import { buildView, type ClusterView, initialRunMemory, type RunRequest } from '../planner/world/cluster-view.ts';
+import { buildView, type ClusterView, initialRunProgress, type RunRequest } from '../planner/world/cluster-view.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
@@ -12,7 +12,7 @@ import type { ClusterMachines } from './fleet.ts';
 import { RunningJobWaiter } from './job-waits.ts';
 import type { RunOptions } from './run-state.ts';
 import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
-import { TabletWatch, waitForTabletRepairs } from './tablet-waits.ts';
+import { UnhealthyTabletMonitor, waitForTabletRepairs } from './tablet-waits.ts';
 
 interface Applied extends ConvergeResult {
   readonly waiting: NonNullable<ConvergeResult['waiting']>;
@@ -35,14 +35,14 @@ export async function applyPlan(
   onProgress({ host: null, service: null, doing: null });
   const { timeouts, interrupt_jobs: mayInterrupt = true } = cluster;
   const { live } = machines;
-  const tablets = new TabletWatch({
+  const tablets = new UnhealthyTabletMonitor({
     tablets: leader => live.unhealthyTablets(leader),
     cloneError: leader => live.cloneError(leader),
     limitMs: timeouts.be_ready * 1000,
     onProgress,
   });
   const start = await waitForTabletRepairs(
-    buildView({ desired: cluster, world, request, memory: initialRunMemory(world) }),
+    buildView({ desired: cluster, world, request, memory: initialRunProgress(world) }),
     {
       onProgress,
       signal,
@@ -74,7 +74,7 @@ const overdueLoadNotes = (count: number): string[] =>
       ];
 
 /** After a run has stopped halfway, switches tablet repair and balancing back on and takes BEs off the blacklist. */
-export async function rebalanceAfterFailure(
+export async function reenableBalancingAfterFailure(
   { desired, onProgress, signal }: RunOptions,
   machines: ClusterMachines,
   start: World,

@@ -50,7 +50,7 @@ const isStep = (value: unknown): value is ApprovedStep =>
 const isRecord = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
 
 /** Returns the problem of a run that needs more steps than were approved. Fewer steps are always allowed. */
-export const notApprovedProblem = (more: readonly ApprovedStep[], approved: Approval): Problem => ({
+export const unapprovedStepsProblem = (more: readonly ApprovedStep[], approved: Approval): Problem => ({
   code: 'E_NOT_APPROVED',
   host: null,
   step: 'plan',

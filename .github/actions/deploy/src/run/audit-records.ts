@@ -4,16 +4,16 @@ import type { World } from '../planner/world/world.ts';
 import { readAuditRecordsCommand, splitAuditRecords } from '../remote/machine/history.ts';
 import { auditRecord } from '../report/audit-record.ts';
 import type { AuditRecord, RunReport } from '../report/run-report.ts';
-import { GRACE_MS, GracePeriod } from './cancellation.ts';
+import { CANCELLATION_DEADLINES_MS, GracePeriod } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import { type ClusterMachines, clusterMachinesLimitedTo } from './fleet.ts';
+import { type ClusterMachines, clusterMachinesForHosts } from './fleet.ts';
 import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
 
 /**
  * Returns a report that says that the run was killed. It is saved before the first step, so that a report exists even
  * if GitHub's runner kills the run.
  */
-export function killedRunReport(report: RunReport, { provenance }: RunOptions, world: World): RunReport {
+export function fallbackReportForKilledRun(report: RunReport, { provenance }: RunOptions, world: World): RunReport {
   const cutOff = makeProblem({
     code: 'E_CUT_OFF',
     message: 'The run was killed after its first step had started, before it could report its progress.',
@@ -40,7 +40,7 @@ export async function recordRun(
   const record = redactData(auditRecord(report(), provenance.repository, state.before), secrets);
   // Writing a record needs the machine's lock, so lock the machines whose stale locks `unlock` has just freed.
   const locking = freed.map(host => nullOnDeployError(machines.open(host).then(session => session.lock())));
-  await GracePeriod.of(signal).within(GRACE_MS.record, Promise.all(locking));
+  await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.record, Promise.all(locking));
   const stays = (address: string | null): boolean =>
     address !== null && machines.locked.has(address) && cluster.hosts.some(host => host.address === address);
   const isCertain = begun.every(({ step, outcome }) => stays(step.host) && outcome !== 'running');
@@ -64,7 +64,7 @@ export async function writeAuditRecord(
   signal: AbortSignal,
 ): Promise<string[]> {
   const kept = machines.record(keepers, `${JSON.stringify(record)}\n`);
-  const unwritten = (await GracePeriod.of(signal).within(GRACE_MS.record, kept)) ?? [...keepers];
+  const unwritten = (await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.record, kept)) ?? [...keepers];
   return unwritten.length === 0 ? [] : [`The record of this run could not be written on ${unwritten.join(', ')}.`];
 }
 
@@ -78,7 +78,7 @@ export interface RunHistory {
 /** Reads the records that the chosen machines keep of the runs that changed them. */
 export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   const hosts = requestedHosts(options);
-  const machines = clusterMachinesLimitedTo(hosts, options);
+  const machines = clusterMachinesForHosts(hosts, options);
   const runs = new Map<string, AuditRecord & { hosts: string[] }>();
   try {
     await machines.observeMachines();

@@ -10,7 +10,7 @@ import type { RunOptions } from './run-state.ts';
  * The phrase by which an audit record notes that a machine was removed from the cluster while it was unreachable.
  * observe.sh searches the records for this exact text.
  */
-export const REMOVED_WHILE_UNREACHED_PHRASE = 'leaves the cluster unseen';
+export const OFFLINE_HOST_REMOVAL_MARKER = 'leaves the cluster unseen';
 
 /** The timeout for contacting a machine that was removed while unreachable. It is short, as most never come back. */
 const LIMIT_MS = 4000;
@@ -20,7 +20,7 @@ const LIST_CONTAINERS = "docker ps -a --no-trunc --format '{{json .}}'";
  * Finds machines that were removed from the cluster while unreachable, and whose containers run again now that they are
  * back on. Neither StarRocks nor cluster.yaml knows them any more.
  */
-export async function findReturnedHosts(options: RunOptions, { hosts }: World): Promise<CompiledHost[]> {
+export async function findRemovedHostsRunningAgain(options: RunOptions, { hosts }: World): Promise<CompiledHost[]> {
   const unseen = new Set([...reachedMachines(hosts).values()].flatMap(({ left_unseen = [] }) => left_unseen));
   if (unseen.size === 0) return [];
   const removed = await findRemovedHosts(options.generated, options.desired.cluster);

@@ -47,7 +47,7 @@ export class GracePeriod {
 }
 
 /** How many milliseconds after a cancellation each part of a run must end. Each leaves time for the later parts. */
-export const GRACE_MS = {
+export const CANCELLATION_DEADLINES_MS = {
   /** The deadline for an operation on a machine, or a SQL statement, that is already running. */
   operation: 3000,
   /** The deadline for a last read of SHOW FRONTENDS and SHOW BACKENDS. */
@@ -66,7 +66,7 @@ const cancelled = (when: string): Problem =>
     hint: 'Run it again: the next deploy finishes any step that was interrupted.',
   });
 
-export const cancelledBeforeProblem = (what: string): Problem => cancelled(`before ${what}`);
+export const runCancelledProblem = (what: string): Problem => cancelled(`before ${what}`);
 
 /** The problem of a run that was cancelled while it waited for an answer. Its report still lists every begun step. */
-export const CANCELLED_WHILE_WAITING = cancelled('while it waited for an answer');
+export const CANCELLED_DURING_WAIT_PROBLEM = cancelled('while it waited for an answer');

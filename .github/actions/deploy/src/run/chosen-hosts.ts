@@ -1,12 +1,15 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
-import { selectsHost } from '../planner/world/cluster-view.ts';
+import { requestIncludesHost } from '../planner/world/cluster-view.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** Returns the hosts of cluster.yaml with the `wanted` addresses, or all for []. @throws DeployError E_UNKNOWN_HOST */
-export function chosenHosts({ hosts }: Pick<ClusterJson, 'hosts'>, wanted: readonly string[]): readonly CompiledHost[] {
+export function selectHostsByAddress(
+  { hosts }: Pick<ClusterJson, 'hosts'>,
+  wanted: readonly string[],
+): readonly CompiledHost[] {
   const addresses = hosts.map(({ address }) => address);
-  checkAddressesKnown(addresses, wanted, 'in cluster.yaml');
+  rejectUnknownAddresses(addresses, wanted, 'in cluster.yaml');
   return wanted.length === 0 ? hosts : hosts.filter(({ address }) => wanted.includes(address));
 }
 
@@ -15,14 +18,14 @@ export const requestedHosts = ({
   desired,
   request,
 }: Pick<RunOptions, 'desired' | 'request'>): readonly CompiledHost[] =>
-  desired.cluster.hosts.filter(({ address }) => selectsHost(request, address));
+  desired.cluster.hosts.filter(({ address }) => requestIncludesHost(request, address));
 
 /**
  * Throws if hosts or a service were selected for a run that always covers the whole cluster.
  * @param why a sentence that says why the run is for the whole cluster
  * @throws DeployError E_INPUT
  */
-export function rejectHostSelection(
+export function rejectHostOrServiceFilter(
   { hosts, service }: { readonly hosts: readonly string[]; readonly service: string },
   why: string,
 ): void {
@@ -35,7 +38,7 @@ export function rejectHostSelection(
  * @param where completes the message "… is not", such as `in cluster.yaml`
  * @throws DeployError E_UNKNOWN_HOST
  */
-export function checkAddressesKnown(known: readonly string[], wanted: readonly string[], where: string): void {
+export function rejectUnknownAddresses(known: readonly string[], wanted: readonly string[], where: string): void {
   const unknown = wanted.filter(address => !known.includes(address));
   if (unknown.length === 0) return;
   throw new DeployError({

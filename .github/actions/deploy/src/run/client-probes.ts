@@ -5,7 +5,7 @@ import {
   type ProbeStatementKind,
 } from '../planner/verify/interruption.ts';
 import { type Operation, serviceStoppedBy } from '../planner/world/operation.ts';
-import { isTool } from '../planner/world/placement.ts';
+import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
 import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
 import type { ClientEndpoint } from '../remote/starrocks/live-cluster.ts';
 import { isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
@@ -17,10 +17,10 @@ import {
 } from '../remote/starrocks/probe-statements.ts';
 import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
 import { SqlSession } from '../remote/starrocks/sql-session.ts';
-import { type ClientAccess, ClientSession, STATEMENT_INTERVAL_MS } from './client-session.ts';
-import type { Fleet } from './contract.ts';
+import { ClientSession, type FrontendConnectionSettings, STATEMENT_INTERVAL_MS } from './client-session.ts';
+import type { FleetOperations } from './contract.ts';
 
-interface ProbesOptions extends ClientAccess {
+interface ProbesOptions extends FrontendConnectionSettings {
   /** Address of the FE that leads now. */
   readonly leader: string;
   /** The proxies in front of the FEs, in the order in which a simulated client tries them. */
@@ -63,7 +63,7 @@ export class ClientProbes {
   /**
    * Returns a wrapper of `fleet` that tells the probes which FE is the leader, and which FEs the run stops on purpose.
    */
-  watch(fleet: Fleet): Fleet {
+  watch(fleet: FleetOperations): FleetOperations {
     return {
       get locked() {
         return fleet.locked;
@@ -108,7 +108,7 @@ export class ClientProbes {
 
   async #during(operation: Operation, work: () => Promise<void>): Promise<void> {
     const stopped = serviceStoppedBy(operation);
-    if (stopped === null || isTool(stopped.service)) return work();
+    if (stopped === null || isProxyOrMonitoringService(stopped.service)) return work();
     const meter = this.#begun();
     if (stopped.service !== 'starrocks-fe') return work();
     meter.beginStop(stopped.host);

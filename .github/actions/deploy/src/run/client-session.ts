@@ -2,10 +2,10 @@ import type { Duplex } from 'node:stream';
 import type { SqlConnection } from '../remote/starrocks/client.ts';
 import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
 import { logInToFe, type SqlAccount } from '../remote/starrocks/login.ts';
-import { connectToAny } from '../remote/starrocks/retry.ts';
+import { connectToFirstReachable } from '../remote/starrocks/retry.ts';
 import { SqlSession } from '../remote/starrocks/sql-session.ts';
 
-export interface ClientAccess extends SqlAccount {
+export interface FrontendConnectionSettings extends SqlAccount {
   readonly frontends: readonly MachineRoute[];
   readonly query_port: number;
 }
@@ -20,7 +20,7 @@ export const STATEMENT_INTERVAL_MS = 1000;
  * The timeout of a simulated client's statement. A statement can hang for 44 s on a BE that does not answer, and the
  * timeout must be longer: an FE whose client disconnected earlier has been seen to accept no other client for 40 s.
  */
-export const STATEMENT_LIMIT_MS = 60_000;
+export const CLIENT_STATEMENT_TIMEOUT_MS = 60_000;
 
 /** Chooses an FE like a client that knows all of them: it stays with one FE until that fails. */
 export class FrontendFailover {
@@ -38,7 +38,7 @@ export class FrontendFailover {
    * @throws the error of the last FE
    */
   open<T>(connect: (fe: MachineRoute) => Promise<T>): Promise<T> {
-    return connectToAny(this.#inTurn(), connect, { noCandidate: new Error('No FE runs') });
+    return connectToFirstReachable(this.#inTurn(), connect, { noCandidate: new Error('No FE runs') });
   }
 
   *#inTurn(): Generator<MachineRoute> {
@@ -59,7 +59,7 @@ export class FrontendFailover {
  * connection between two statements.
  */
 export class ClientSession {
-  readonly #access: ClientAccess;
+  readonly #access: FrontendConnectionSettings;
   readonly #choice: FrontendFailover;
   readonly #session = new SqlSession({
     logIn: () => this.#choice.open(fe => this.#logIn(fe)),
@@ -69,7 +69,7 @@ export class ClientSession {
   #stream: Duplex | null = null;
   #isOver = false;
 
-  constructor(access: ClientAccess, isAway: IsFeStopped) {
+  constructor(access: FrontendConnectionSettings, isAway: IsFeStopped) {
     this.#access = access;
     this.#choice = new FrontendFailover(access.frontends, isAway);
   }
@@ -94,7 +94,7 @@ export class ClientSession {
       this.#refuseIfOver();
       return this.#stream;
     };
-    const { sql } = await logInToFe({ connect, user, password, timeoutMs: STATEMENT_LIMIT_MS });
+    const { sql } = await logInToFe({ connect, user, password, timeoutMs: CLIENT_STATEMENT_TIMEOUT_MS });
     // Move on to the next FE now: another login happens only if this connection ends, and should then try another FE.
     this.#choice.leave();
     return sql;

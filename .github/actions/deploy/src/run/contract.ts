@@ -14,7 +14,7 @@ export interface ObservationScope {
 }
 
 /** The interface through which the deploy loop (`converge`) observes the machines and runs operations on them. */
-export interface Fleet {
+export interface FleetOperations {
   observe(before: World, what: ObservationScope): Promise<World>;
   /**
    * Runs one operation on a machine, or one SQL statement.
@@ -48,7 +48,7 @@ export type ProgressCallback = (event: {
   readonly doing: string | null;
 }) => void;
 
-export interface RunPolicy {
+export interface ConvergeOptions {
   /** The steps that the user has approved; null allows every step that is necessary. */
   readonly approved: Approval | null;
   readonly onProgress: ProgressCallback;

@@ -6,15 +6,15 @@ import {
   allBackends,
   buildView,
   type ClusterView,
-  initialRunMemory,
-  type MutableRunMemory,
+  initialRunProgress,
+  type MutableRunProgress,
   type RunRequest,
 } from '../planner/world/cluster-view.ts';
 import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
-import { cancelledBeforeProblem, GRACE_MS, GracePeriod } from './cancellation.ts';
-import type { Fleet, ObservationScope, RunPolicy, StepRecord } from './contract.ts';
-import { awaitedNodes, CrashLoopDetector, WaitTimer, withNodeDiagnosis } from './waits.ts';
+import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
+import type { ConvergeOptions, FleetOperations, ObservationScope, StepRecord } from './contract.ts';
+import { addNodeDiagnosisToProblem, CrashLoopDetector, nodesBeingWaitedFor, WaitTimer } from './waits.ts';
 import { runWave } from './wave.ts';
 
 export interface ConvergeResult {
@@ -38,10 +38,10 @@ const DAYS_POLL_MS = 1000;
  */
 export async function converge(
   desired: ClusterJson,
-  fleet: Fleet,
+  fleet: FleetOperations,
   start: World,
   request: RunRequest,
-  policy: RunPolicy,
+  policy: ConvergeOptions,
 ): Promise<ConvergeResult> {
   const rounds = new Rounds(desired, fleet, start, request, policy);
   for (;;) {
@@ -56,11 +56,11 @@ export async function converge(
  */
 class Rounds {
   readonly #desired: ClusterJson;
-  readonly #fleet: Fleet;
+  readonly #fleet: FleetOperations;
   readonly #request: RunRequest;
-  readonly #policy: RunPolicy;
+  readonly #policy: ConvergeOptions;
   readonly #grace: GracePeriod;
-  readonly #memory: MutableRunMemory;
+  readonly #memory: MutableRunProgress;
   readonly #records: StepRecord[] = [];
   readonly #waits = new WaitTimer();
   readonly #loops = new CrashLoopDetector();
@@ -74,14 +74,20 @@ class Rounds {
   /** Whether the machines that stopped answering have already been retried since the last steps ran. */
   #askedAgain = false;
 
-  constructor(desired: ClusterJson, fleet: Fleet, start: World, request: RunRequest, policy: RunPolicy) {
+  constructor(
+    desired: ClusterJson,
+    fleet: FleetOperations,
+    start: World,
+    request: RunRequest,
+    policy: ConvergeOptions,
+  ) {
     this.#desired = desired;
     this.#fleet = fleet;
     this.#world = start;
     this.#request = request;
     this.#policy = policy;
     this.#grace = GracePeriod.of(policy.signal);
-    this.#memory = initialRunMemory(start);
+    this.#memory = initialRunProgress(start);
   }
 
   async one(): Promise<ConvergeResult | null> {
@@ -118,20 +124,21 @@ class Rounds {
         : undefined;
     const lag = (await tablets?.describe(v)) ?? '';
     const over = signal.aborted
-      ? cancelledBeforeProblem(`this was confirmed: ${decision.reason}`)
+      ? runCancelledProblem(`this was confirmed: ${decision.reason}`)
       : this.#waits.timeoutProblem(decision);
     if (over !== null && !signal.aborted) {
       if (decision.days) return this.#endedDraining(decision, v);
       if (decision.optional) return this.#spare([decision.reason]);
     }
     if (over !== null) {
-      const whole = tablets?.explain(over, v) ?? withNodeDiagnosis(this.#fleet, over, awaitedNodes(decision, v), v);
-      return this.#ended([(await this.#grace.within(GRACE_MS.observe, whole)) ?? over]);
+      const whole =
+        tablets?.explain(over, v) ?? addNodeDiagnosisToProblem(this.#fleet, over, nodesBeingWaitedFor(decision, v), v);
+      return this.#ended([(await this.#grace.within(CANCELLATION_DEADLINES_MS.observe, whole)) ?? over]);
     }
     const loop = decision.days
       ? null
-      : await this.#loops.findCrashingNode(this.#fleet, awaitedNodes(decision, v), decision.limit_seconds);
-    if (loop !== null) return this.#ended([await withNodeDiagnosis(this.#fleet, loop.problem, [loop.node], v)]);
+      : await this.#loops.findCrashingNode(this.#fleet, nodesBeingWaitedFor(decision, v), decision.limit_seconds);
+    if (loop !== null) return this.#ended([await addNodeDiagnosisToProblem(this.#fleet, loop.problem, [loop.node], v)]);
     const waiting = { service: decision.service, doing: `waiting until ${decision.reason}${lag && `: ${lag}`}` };
     // A wait for the cluster as a whole names no machine.
     for (const host of decision.hosts.length > 0 ? decision.hosts : [null]) onProgress({ host, ...waiting });
@@ -155,7 +162,7 @@ class Rounds {
   async #wave(decision: Wave, v: ClusterView): Promise<ConvergeResult | null> {
     const { title, steps, optional } = decision;
     const { signal, awaits } = this.#policy;
-    if (signal.aborted) return this.#notBegun(steps, cancelledBeforeProblem(title));
+    if (signal.aborted) return this.#notBegun(steps, runCancelledProblem(title));
     const waited = await awaits?.(steps, v);
     if (typeof waited === 'object') return this.#notBegun(steps, waited);
     if (waited === true) {
@@ -181,7 +188,9 @@ class Rounds {
    * Refreshes the observed state of the cluster. If the run is cancelled and this takes too long, keeps the old state.
    */
   async #look(what: ObservationScope): Promise<void> {
-    this.#world = (await this.#grace.within(GRACE_MS.observe, this.#fleet.observe(this.#world, what))) ?? this.#world;
+    this.#world =
+      (await this.#grace.within(CANCELLATION_DEADLINES_MS.observe, this.#fleet.observe(this.#world, what))) ??
+      this.#world;
   }
 
   /** Tells the planner to skip these optional waits or nodes from now on. */

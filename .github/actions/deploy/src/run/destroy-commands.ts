@@ -1,7 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '../base/shell-text.ts';
-import { chosenHosts } from './chosen-hosts.ts';
+import { selectHostsByAddress } from './chosen-hosts.ts';
 
 /**
  * Returns the commands that end a cluster and delete its data. Only a person may run them; this program never does.
@@ -12,7 +12,7 @@ export function destroyCommands(cluster: ClusterJson, hosts: readonly string[]):
   return [
     `# These commands delete the data of ${cluster.cluster} for good. They run only if you run them.`,
     '# First check that there is a backup and that it can be restored. Remove the hosts from cluster.yaml only afterwards.',
-    ...chosenHosts(cluster, hosts).flatMap(commandsOf),
+    ...selectHostsByAddress(cluster, hosts).flatMap(commandsOf),
     '',
   ].join('\n');
 }

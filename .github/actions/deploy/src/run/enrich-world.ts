@@ -3,12 +3,12 @@ import { isComputeNode, needsNewContainerDefinition, readOnlyView } from '../pla
 import { pendingDataMoves } from '../planner/world/data-moves.ts';
 import { hasNewAddress } from '../planner/world/moved-machines.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
-import { declaredBeSettings, findSettingDrift } from '../planner/world/setting-drift.ts';
-import { unknown, type World } from '../planner/world/world.ts';
+import { declaredBeSettingNames, findSettingDrift } from '../planner/world/setting-drift.ts';
+import { unknownWithReason, type World } from '../planner/world/world.ts';
 import { findDowngradeBlockers, findRemovedLocationLabels } from '../remote/repository/earlier-settings.ts';
-import { findLeavingHosts } from '../remote/repository/leaving-hosts.ts';
-import { settingsToChange, wantedAndCurrentFileTexts } from '../remote/repository/settings-to-change.ts';
-import { findReturnedHosts, REMOVED_WHILE_UNREACHED_PHRASE } from './came-back.ts';
+import { findHostsAwaitingRemoval } from '../remote/repository/leaving-hosts.ts';
+import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '../remote/repository/settings-to-change.ts';
+import { findRemovedHostsRunningAgain, OFFLINE_HOST_REMOVAL_MARKER } from './came-back.ts';
 import type { ClusterMachines } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
@@ -17,7 +17,7 @@ import type { RunOptions } from './run-state.ts';
  * from cluster.yaml, and which tables have few replicas. An unreachable machine that is being removed does not stop the
  * run, because SQL alone can drop its nodes.
  */
-export async function withPlanningFacts(
+export async function gatherFactsForPlanner(
   options: RunOptions,
   machines: ClusterMachines,
   seen: World,
@@ -25,8 +25,8 @@ export async function withPlanningFacts(
   const { desired, generated } = options;
   const { cluster } = desired;
   const [known, back, old_locations, one_way, thin, low] = await Promise.all([
-    findLeavingHosts(generated, cluster, seen),
-    findReturnedHosts(options, seen),
+    findHostsAwaitingRemoval(generated, cluster, seen),
+    findRemovedHostsRunningAgain(options, seen),
     findRemovedLocationLabels(generated, cluster, seen),
     findDowngradeBlockers(generated, cluster, seen, names => machines.live.beSettings(names)),
     singleReplicas(cluster, machines, seen),
@@ -35,7 +35,7 @@ export async function withPlanningFacts(
   const returned = back.filter(({ address }) => known.every(host => host.address !== address));
   const leaving = [...known, ...returned];
   const world = await machines.follow(
-    { ...seen, ...settingsToChange(desired, seen), old_locations, one_way, ...thin, ...low },
+    { ...seen, ...diffSettingsAgainstMachines(desired, seen), old_locations, one_way, ...thin, ...low },
     leaving,
   );
   const notes = world.leaving.flatMap(host => {
@@ -44,7 +44,7 @@ export async function withPlanningFacts(
     if (answer?.known !== false || cluster.hosts.some(one => one.address === address)) return [];
     if (hasNewAddress(cluster.hosts, world, address)) return [];
     return [
-      `${address} ${REMOVED_WHILE_UNREACHED_PHRASE}: ${answer.reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
+      `${address} ${OFFLINE_HOST_REMOVAL_MARKER}: ${answer.reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
     ];
   });
   return { world, notes: [...notes, ...returned.map(returnedHostNote)] };
@@ -76,7 +76,7 @@ async function lowReplicas(
   return {
     low_replica_tables:
       rows === null
-        ? unknown('no leader answered when the run began')
+        ? unknownWithReason('no leader answered when the run began')
         : await machines.live.lowReplicasByPartition(rows),
   };
 }
@@ -95,23 +95,23 @@ export const hasLeader = ({ cluster }: World): boolean => cluster.known && clust
  * Whether the leader FE lists more machines to remove than the run knew of at its start. A run that starts without a
  * leader cannot know them all.
  */
-export async function hasNewLeavingHosts(
+export async function hasDiscoveredMoreHostsToRemove(
   { generated, desired, signal }: RunOptions,
   world: World | null,
 ): Promise<boolean> {
   if (signal.aborted || world === null || !hasLeader(world)) return false;
-  const leaving = await findLeavingHosts(generated, desired.cluster, world);
+  const leaving = await findHostsAwaitingRemoval(generated, desired.cluster, world);
   return leaving.some(host => world.leaving.every(({ address }) => address !== host.address));
 }
 
 /** Adds the settings whose running values differ from cluster.yaml. */
-export async function withSettingDrift(
+export async function addSettingDriftToState(
   { desired }: RunOptions,
   machines: ClusterMachines,
   world: World,
 ): Promise<World> {
   if (!hasLeader(world)) return world;
-  const texts = wantedAndCurrentFileTexts(desired, world);
-  const running = await machines.live.runningSettings(world, declaredBeSettings(desired.cluster, world, texts));
+  const texts = desiredAndDeployedFileReaders(desired, world);
+  const running = await machines.live.runningSettings(world, declaredBeSettingNames(desired.cluster, world, texts));
   return { ...world, setting_drift: findSettingDrift(desired.cluster, world, texts, running) };
 }

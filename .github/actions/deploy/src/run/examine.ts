@@ -1,14 +1,14 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
-import { evaluateAllConditions, machineCheckProbeQuestions } from '../diagnose/machine-checks.ts';
-import type { ConditionResult, MachineChange, MachineEvidence } from '../planner/conditions/condition.ts';
-import { OWN_ADDRESSES_FACT, ownAddresses } from '../planner/conditions/host-names.ts';
-import { isBlockedConnection, UNREACHABLE_FROM_PEERS_FACT } from '../planner/conditions/network.ts';
+import { evaluateAllMachineConditions, probesForMachineChecks } from '../diagnose/machine-checks.ts';
+import type { ConditionResult, MachineChange, MachineCheckInput } from '../planner/conditions/condition.ts';
+import { formatSelfResolvedIps, SELF_RESOLVED_IPS_PROBE_NAME } from '../planner/conditions/host-names.ts';
+import { isBlockedConnection, UNREACHABLE_FROM_PEERS_PROBE_NAME } from '../planner/conditions/network.ts';
 import { type ObservedMachine, reachedMachines } from '../planner/world/world.ts';
 import { machineFixCommand } from '../remote/machine/make-change.ts';
 import { parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import { type ClusterMachines, clusterMachinesLimitedTo } from './fleet.ts';
+import { type ClusterMachines, clusterMachinesForHosts } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
 export interface ExaminedMachine {
@@ -24,19 +24,19 @@ export interface MachineCheckResults {
   readonly unreached: ReadonlyMap<string, DeployError>;
 }
 
-type Answered = MachineEvidence & Required<Pick<MachineEvidence, 'answer'>>;
+type Answered = MachineCheckInput & Required<Pick<MachineCheckInput, 'answer'>>;
 
 /** Adds to each machine's facts those that need the other machines' answers, such as whether they can connect to it. */
 function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
   if (all.length < 2) return [...all];
-  const own = ownAddresses(all);
+  const own = formatSelfResolvedIps(all);
   const ways = all.flatMap(({ answer }) => Object.entries(answer.reach));
   const shut = new Set(ways.flatMap(([to, found]) => (isBlockedConnection(found) ? [to.replace(/:\d+$/, '')] : [])));
   return all.map(one => {
     const machine = {
       ...one.answer.machine,
-      [UNREACHABLE_FROM_PEERS_FACT]: shut.has(one.host.address) ? 'yes' : 'no',
-      [OWN_ADDRESSES_FACT]: own,
+      [UNREACHABLE_FROM_PEERS_PROBE_NAME]: shut.has(one.host.address) ? 'yes' : 'no',
+      [SELF_RESOLVED_IPS_PROBE_NAME]: own,
     };
     return { ...one, answer: { ...one.answer, machine } };
   });
@@ -54,7 +54,7 @@ export class MachineExaminer {
   constructor(options: RunOptions) {
     this.#options = options;
     this.#hosts = requestedHosts(options);
-    this.#machines = clusterMachinesLimitedTo(this.#hosts, options);
+    this.#machines = clusterMachinesForHosts(this.#hosts, options);
   }
 
   /** Runs the checks of `doctor`. */
@@ -77,12 +77,12 @@ export class MachineExaminer {
       }),
     );
     const examined = withWhatOthersKnow(all.flat());
-    return { machines: examined.map(one => ({ ...one, found: evaluateAllConditions(one) })), unreached };
+    return { machines: examined.map(one => ({ ...one, found: evaluateAllMachineConditions(one) })), unreached };
   }
 
-  async #ask(one: Pick<MachineEvidence, 'host' | 'machine' | 'fleet'>): Promise<Answered> {
+  async #ask(one: Pick<MachineCheckInput, 'host' | 'machine' | 'fleet'>): Promise<Answered> {
     const { host } = one;
-    const asked = machineCheckProbeQuestions(host, one.fleet);
+    const asked = probesForMachineChecks(host, one.fleet);
     const { connections } = this.#machines;
     const [{ stdout }, forwards] = await Promise.all([
       connections.exec(host, probeCommand(asked)),

@@ -1,26 +1,26 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
-import { blacklistsMayChange } from '../planner/world/blacklists.ts';
-import { afterSetSettings, type SetSettingsStatement } from '../planner/world/by-sql/settings.ts';
+import { hasUnreadOrAutomaticBlacklists } from '../planner/world/blacklists.ts';
+import { type SetSettingsStatement, worldAfterSettingsChange } from '../planner/world/by-sql/settings.ts';
 import type { Operation } from '../planner/world/operation.ts';
-import { placementsOf } from '../planner/world/placement.ts';
-import { hasProcessEndedBetween, withoutEndedProcesses } from '../planner/world/setting-drift.ts';
+import { servicePlacementsOf } from '../planner/world/placement.ts';
+import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/setting-drift.ts';
 import type { SqlStatement } from '../planner/world/sql-operations.ts';
-import { type ClusterRows, known, unknown, type World } from '../planner/world/world.ts';
+import { type ClusterStatusRows, knownValue, unknownWithReason, type World } from '../planner/world/world.ts';
 import { MachineConnections } from '../remote/machine/connections.ts';
 import type { MachineSession } from '../remote/machine/session.ts';
 import { MachineSessions } from '../remote/machine/sessions.ts';
 import type { DesiredState } from '../remote/repository/desired-state.ts';
-import type { Provenance } from '../remote/repository/provenance.ts';
+import type { RunProvenance } from '../remote/repository/provenance.ts';
 import type { SshLoginOptions } from '../remote/ssh/login.ts';
 import { hasBePortChanged, LiveCluster } from '../remote/starrocks/live-cluster.ts';
 import { sqlAccountOf } from '../remote/starrocks/login.ts';
 import { volumeSettings } from '../remote/starrocks/storage-volume.ts';
-import type { Fleet, ObservationScope } from './contract.ts';
+import type { FleetOperations, ObservationScope } from './contract.ts';
 
 export interface ClusterMachinesOptions {
   readonly desired: DesiredState;
-  readonly provenance: Provenance;
+  readonly provenance: RunProvenance;
   readonly connection: Omit<SshLoginOptions, 'limitSeconds'>;
   readonly password: string | null;
   /** Number of machines to connect to, and to upload to, at the same time. */
@@ -32,7 +32,7 @@ export interface ClusterMachinesOptions {
 }
 
 /** The machines of one run, and the cluster that runs on them. */
-export class ClusterMachines implements Fleet {
+export class ClusterMachines implements FleetOperations {
   readonly #declared: readonly CompiledHost[];
   /** The machines by address. Each has its services from cluster.yaml, and those that are being removed from it. */
   readonly #hosts: Map<string, CompiledHost>;
@@ -87,7 +87,7 @@ export class ClusterMachines implements Fleet {
       return answer?.known === true && answer.value.containers.length === 0;
     });
     const [world] = await Promise.all([
-      this.observe({ ...initialWorld(hosts, null), ...history }, { machines: [], answers: 'all' }),
+      this.observe({ ...initialObservedState(hosts, null), ...history }, { machines: [], answers: 'all' }),
       ...bare.map(host => this.connections.forwards(host)),
     ]);
     return { ...world, hosts: this.connections.withNonForwardingAsUnknown(world.hosts) };
@@ -126,7 +126,7 @@ export class ClusterMachines implements Fleet {
     const again = async (address: string) => {
       const peer = peers.find(host => host.address === address);
       const now = (await this.#sessions.observe(address)) ?? (peer && (await this.connections.observe(peer)));
-      return now ?? before.hosts[address] ?? unknown('it was never asked');
+      return now ?? before.hosts[address] ?? unknownWithReason('it was never asked');
     };
     const [seen, rows, answers] = await Promise.all([
       Promise.all(machines.map(async address => [address, await again(address)] as const)),
@@ -143,12 +143,12 @@ export class ClusterMachines implements Fleet {
     ]);
     // Update the known settings with those just applied, instead of reading them again: a query that BEs run may hang
     // while one of them restarts.
-    const given = this.#given.splice(0).reduce(afterSetSettings, before);
-    const earlier = withoutEndedProcesses(given, key => hasProcessEndedBetween(before.hosts, hosts, key));
+    const given = this.#given.splice(0).reduce(worldAfterSettingsChange, before);
+    const earlier = forgetDriftOfStoppedNodes(given, key => hasProcessEndedBetween(before.hosts, hosts, key));
     const world = { ...earlier, hosts, cluster, answers: { ...before.answers, ...answers, ...late, ...moving } };
     const [switches, blacklists] = await Promise.all([
       cluster.known ? this.live.switches(hosts) : {},
-      cluster.known && (of === 'all' || blacklistsMayChange(before)) ? this.live.blacklists(world) : {},
+      cluster.known && (of === 'all' || hasUnreadOrAutomaticBlacklists(before)) ? this.live.blacklists(world) : {},
     ]);
     return { ...world, switches, ...blacklists };
   }
@@ -158,7 +158,7 @@ export class ClusterMachines implements Fleet {
    * together, because the virtual IP moves between them.
    */
   #peersOf(addresses: readonly string[]): readonly CompiledHost[] {
-    const peers = placementsOf(this.#declared).tools.flatMap(({ host, service }) =>
+    const peers = servicePlacementsOf(this.#declared).tools.flatMap(({ host, service }) =>
       service.kind === 'keepalived' && this.connections.addresses.includes(host.address) ? host : [],
     );
     return peers.some(({ address }) => addresses.includes(address)) ? peers : [];
@@ -219,7 +219,7 @@ export class ClusterMachines implements Fleet {
 }
 
 /** Returns a `ClusterMachines` that connects only to these hosts. */
-export function clusterMachinesLimitedTo(
+export function clusterMachinesForHosts(
   hosts: readonly CompiledHost[],
   options: ClusterMachinesOptions,
 ): ClusterMachines {
@@ -231,8 +231,8 @@ export function clusterMachinesLimitedTo(
  * Returns the initial observed state (`World`) of a cluster, in which no node has been probed yet.
  * @param rows the cluster's members as an FE listed them; null if no FE was asked
  */
-export function initialWorld(hosts: World['hosts'], rows: ClusterRows | null): World {
-  const cluster = rows === null ? unknown('not asked yet') : known(rows);
+export function initialObservedState(hosts: World['hosts'], rows: ClusterStatusRows | null): World {
+  const cluster = rows === null ? unknownWithReason('not asked yet') : knownValue(rows);
   return { hosts, cluster, leaving: [], answers: {}, switches: {} };
 }
 

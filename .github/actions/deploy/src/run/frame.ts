@@ -1,25 +1,25 @@
 import { DeployError, type Problem } from '../base/error.ts';
-import { GRACE_MS, GracePeriod } from './cancellation.ts';
+import { CANCELLATION_DEADLINES_MS, GracePeriod } from './cancellation.ts';
 import type { ClusterMachines } from './fleet.ts';
 
 /**
  * Waits for the main work of a run. If the work fails, passes its problem to `fails`. If the work still runs some
  * seconds after a cancellation, passes `cutShort` to `fails`. Throws only for bugs in this program.
  */
-export async function runWithGracePeriod(
+export async function awaitWithCancellationDeadline(
   signal: AbortSignal,
   story: Promise<void>,
   cutShort: Problem,
   fails: (problem: Problem) => void,
 ): Promise<void> {
   const ended = await GracePeriod.of(signal).within(
-    GRACE_MS.run,
-    catchProblem(story, fails).then(() => true),
+    CANCELLATION_DEADLINES_MS.run,
+    catchDeployError(story, fails).then(() => true),
   );
   if (ended === null) fails(cutShort);
 }
 
-export async function catchProblem(work: Promise<void>, fails: (problem: Problem) => void): Promise<void> {
+export async function catchDeployError(work: Promise<void>, fails: (problem: Problem) => void): Promise<void> {
   try {
     await work;
   } catch (error) {
@@ -29,7 +29,7 @@ export async function catchProblem(work: Promise<void>, fails: (problem: Problem
 }
 
 /** Frees the locks and closes the connections. */
-export async function closeMachines(machines: ClusterMachines, signal: AbortSignal): Promise<void> {
-  await GracePeriod.of(signal).within(GRACE_MS.close, machines.close());
+export async function releaseLocksAndDisconnect(machines: ClusterMachines, signal: AbortSignal): Promise<void> {
+  await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.close, machines.close());
   machines.disconnect();
 }

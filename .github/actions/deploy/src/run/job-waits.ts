@@ -10,9 +10,9 @@ import {
 } from '../planner/world/cluster-view.ts';
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
 import type { RunningJobs } from '../remote/starrocks/running-jobs.ts';
-import type { RunPolicy } from './contract.ts';
+import type { ConvergeOptions } from './contract.ts';
 
-interface Options extends Pick<RunPolicy, 'onProgress' | 'signal'> {
+interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
   readonly ask: (leader: string) => Promise<RunningJobs>;
   /** The total time that one run may spend waiting for StarRocks jobs. */
   readonly limitMs: number;

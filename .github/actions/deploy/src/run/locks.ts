@@ -5,7 +5,13 @@ import { DeployError, type Problem } from '../base/error.ts';
 import { shellQuote } from '../base/shell-text.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { majority } from '../planner/world/gates.ts';
-import { type Known, known, type LockOwner, type ObservedMachine, type World } from '../planner/world/world.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  type LockOwner,
+  type ObservedMachine,
+  type World,
+} from '../planner/world/world.ts';
 import type { MachineSession } from '../remote/machine/session.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './fleet.ts';
@@ -58,7 +64,7 @@ export async function lockHosts(
   const limitSeconds = cluster.timeouts.lock;
   const end = performance.now() + limitSeconds * 1000;
   for (;;) {
-    const seen: Record<string, Known<ObservedMachine>> = {};
+    const seen: Record<string, KnownOrUnknown<ObservedMachine>> = {};
     let busy: Busy | null = null;
     for (const host of arbiters) busy ??= await lockOne(machines, host, seen);
     busy ??= (await Promise.all(rest.map(host => lockOne(machines, host, seen)))).find(one => one !== null) ?? null;
@@ -118,12 +124,12 @@ function takesLock({ address, deploy_dir }: CompiledHost, { hosts }: World): boo
 async function lockOne(
   machines: LockableMachines,
   host: CompiledHost,
-  seen: Record<string, Known<ObservedMachine>>,
+  seen: Record<string, KnownOrUnknown<ObservedMachine>>,
 ): Promise<Busy | null> {
   const session = await machines.open(host);
   const answer = await session.lock();
   if (!answer.locked) return { host, owner: answer.owner };
-  seen[host.address] = known(answer.machine);
+  seen[host.address] = knownValue(answer.machine);
   return null;
 }
 

@@ -1,23 +1,23 @@
 import { posix } from 'node:path';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { patchAdvice } from '#compiler/releases/upgrade-path.ts';
+import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../base/error.ts';
 import { VERBS } from '../base/verbs.ts';
-import { approvalOf } from '../planner/plan/approval.ts';
-import { waveImpacts } from '../planner/plan/impact.ts';
+import { approvalForPlan } from '../planner/plan/approval.ts';
+import { availabilityImpactPerWave } from '../planner/plan/impact.ts';
 import { makePlan } from '../planner/plan/plan.ts';
 import { planTimeline } from '../planner/plan/timeline.ts';
 import { rolloutDangers, summarizeLivePlan } from '../planner/review/headline.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { monitoringTableRows, proxyTableRows } from '../planner/verify/tools.ts';
-import { FULL_DEPLOY, neverRan, readOnlyView } from '../planner/world/cluster-view.ts';
+import { FULL_DEPLOY, readOnlyView, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../planner/world/rows.ts';
-import { failuresAmong, RESTART_ACTIONS, type Step, stepTitle } from '../planner/world/step.ts';
+import { failuresAmongPostponedChanges, RESTART_ACTIONS, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
-import { declaredMachineStates } from '../report/machine-states.ts';
-import { mergeSentences } from '../report/note.ts';
-import { plannedStep } from '../report/phases.ts';
+import { statesOfConfiguredMachines } from '../report/machine-states.ts';
+import { mergeSentencesAcrossHosts } from '../report/note.ts';
+import { toPlannedStepReport } from '../report/phases.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
 import type { ClusterMachines } from './fleet.ts';
 import type { RunOptions, RunState } from './run-state.ts';
@@ -53,12 +53,12 @@ export function buildRunReport(
     started: state.started.toISOString(),
     ended: new Date().toISOString(),
     plan_digest: state.plan?.digest ?? null,
-    approval: state.plan === null ? null : approvalOf(cluster, state.plan),
+    approval: state.plan === null ? null : approvalForPlan(cluster, state.plan),
     outcome: outcome(options, state),
     ...(plan !== null && { headline: plan.headline }),
     ...(plan?.from !== undefined && { from_version: plan.from }),
     ...(VERBS[options.mode].kind === 'observe' &&
-      state.world !== null && { machines: declaredMachineStates(cluster, state.world, state.thin_tables) }),
+      state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world, state.thin_tables) }),
     waves: waves(options, state),
     rows: contract(cluster, state),
     timeline: state.plan === null || state.records.length > 0 ? [] : planTimeline(state.plan.waves),
@@ -69,11 +69,14 @@ export function buildRunReport(
     problems: [...state.problems, ...failed(state)],
     ...(waiting.length > 0 && { waiting }),
     diagnoses: state.diagnoses,
-    dangers: mergeSentences(
-      [...(plan?.dangers ?? []), ...dangers(options, state), ...oldComposeFileNotes(options, state.before)],
+    dangers: mergeSentencesAcrossHosts(
+      [...(plan?.dangers ?? []), ...dangers(options, state), ...obsoleteComposeFileWarnings(options, state.before)],
       new Set(cluster.hosts.map(({ address }) => address)),
     ),
-    advice: [...state.advice, ...(VERBS[options.mode].advises === true ? patchAdvice(cluster.version) : [])],
+    advice: [
+      ...state.advice,
+      ...(VERBS[options.mode].advises === true ? newerPatchOrEndOfLifeNotice(cluster.version) : []),
+    ],
     frontends: rows?.frontends.map(row => row.raw) ?? [],
     backends: rows?.backends.filter(({ computes }) => computes !== true).map(row => row.raw) ?? [],
     ...(computing.length > 0 && { compute_nodes: computing }),
@@ -87,7 +90,9 @@ export function buildRunReport(
 
 /** Returns the problems of machines that the run skipped, except those that it has already reported. */
 const failed = ({ problems, waiting }: RunState): Problem[] =>
-  failuresAmong(waiting).filter(({ code, host }) => !problems.some(one => one.code === code && one.host === host));
+  failuresAmongPostponedChanges(waiting).filter(
+    ({ code, host }) => !problems.some(one => one.code === code && one.host === host),
+  );
 
 /** For a run that is limited to some hosts or one service, returns the hosts that still differ from cluster.yaml. */
 function elsewhere({ desired, request }: ReportOptions, { world, plan }: RunState): string[] {
@@ -99,10 +104,10 @@ function elsewhere({ desired, request }: ReportOptions, { world, plan }: RunStat
 
 function waves({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
   if (plan === null) return [];
-  const impact = waveImpacts(desired.cluster, plan);
+  const impact = availabilityImpactPerWave(desired.cluster, plan);
   return plan.waves.map((wave, at) => ({
     title: wave.title,
-    steps: wave.steps.map(plannedStep),
+    steps: wave.steps.map(toPlannedStepReport),
     impact: impact[at] ?? null,
   }));
 }
@@ -111,7 +116,7 @@ function contract(desired: ClusterJson, { plan, before }: RunState): ExpectedMem
   if (plan === null || before === null || plan.waves.length === 0) return null;
   // Predict changes to the FE and BE lists only if the current lists could be read from a leader, or the cluster is
   // new.
-  const isKnown = before.cluster.known || readOnlyView(desired, before).frontends.every(neverRan);
+  const isKnown = before.cluster.known || readOnlyView(desired, before).frontends.every(wasNodeNeverDeployed);
   return isKnown ? expectedMemberChanges(before, plan.end) : null;
 }
 
@@ -269,7 +274,7 @@ function endsOfStops(): (step: Step) => boolean {
  * For `adopt`, returns a warning for each old Compose file from which the adopted containers were started by hand.
  * Using such a file again would recreate the old containers.
  */
-export function oldComposeFileNotes(
+export function obsoleteComposeFileWarnings(
   { mode, desired }: Pick<RunOptions, 'mode' | 'desired'>,
   before: World | null,
 ): string[] {

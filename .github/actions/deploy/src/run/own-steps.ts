@@ -2,7 +2,7 @@ import type { Problem } from '../base/error.ts';
 import type { RunOutcome, StepReport } from '../report/run-report.ts';
 
 /** The steps of a task with its own plan, such as a backup or a password change, which does not use the planner. */
-export class TaskSteps {
+export class TaskStepTracker {
   #all: readonly StepReport[] = [];
 
   get all(): readonly StepReport[] {

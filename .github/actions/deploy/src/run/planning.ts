@@ -1,18 +1,18 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
 import { VERBS } from '../base/verbs.ts';
-import { withConfDifferences } from '../diagnose/hand-made/conf-differences.ts';
-import { approvalOf, unapprovedSteps } from '../planner/plan/approval.ts';
+import { compareUnmanagedContainersWithConfig } from '../diagnose/hand-made/conf-differences.ts';
+import { approvalForPlan, unapprovedSteps } from '../planner/plan/approval.ts';
 import { makePlan, type Plan } from '../planner/plan/plan.ts';
 import { provePlan } from '../planner/prove/prove.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
-import { checkMayReplaceDeployment } from '../remote/repository/provenance.ts';
-import { notApprovedProblem } from './approval.ts';
+import { assertSameRepoAndNewerCommit } from '../remote/repository/provenance.ts';
+import { unapprovedStepsProblem } from './approval.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { RunOptions, RunState } from './run-state.ts';
-import { withoutFollowUpProblems } from './unreached-problems.ts';
+import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
 
 /**
  * Checks that this run may replace the last deploy on the machines, and then plans from their observed state.
@@ -30,7 +30,7 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
   for (const { address } of requestedHosts(options)) {
     const answer = world.hosts[address];
     if (answer?.known !== true || answer.value.marker?.cluster !== desired.cluster.cluster) continue;
-    await checkMayReplaceDeployment(clone, provenance, address, answer.value.marker, head);
+    await assertSameRepoAndNewerCommit(clone, provenance, address, answer.value.marker, head);
   }
 }
 
@@ -38,21 +38,21 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
  * For the `adopt` command, adds to `world` how the conf files of manually started containers differ from the compiled
  * ones. For other commands, returns `world` unchanged.
  */
-export const withAdoptionFacts = ({ mode, desired }: RunOptions, world: World): World =>
-  VERBS[mode].intent === 'adopt' ? withConfDifferences(desired, world) : world;
+export const addConfDifferencesForAdopt = ({ mode, desired }: RunOptions, world: World): World =>
+  VERBS[mode].intent === 'adopt' ? compareUnmanagedContainersWithConfig(desired, world) : world;
 
 /** Returns true if main has a newer commit than the one that was approved. */
-export const isSuperseded = ({ approved, desired }: RunOptions, plan: Plan): boolean =>
-  approved !== null && approvalOf(desired.cluster, plan).tree !== approved.tree;
+export const isSupersededByNewerCommit = ({ approved, desired }: RunOptions, plan: Plan): boolean =>
+  approved !== null && approvalForPlan(desired.cluster, plan).tree !== approved.tree;
 
-export function approvalProblem({ approved, desired }: RunOptions, { waves }: Plan): Problem | null {
+export function checkPlanIsApproved({ approved, desired }: RunOptions, { waves }: Plan): Problem | null {
   if (approved === null) return null;
   const steps = waves.flatMap(wave => wave.steps);
   const more = unapprovedSteps(approved, desired.cluster, steps);
-  return more.length === 0 ? null : notApprovedProblem(more, approved);
+  return more.length === 0 ? null : unapprovedStepsProblem(more, approved);
 }
 
-export function planSafetyProblem(
+export function checkPlanIsSafe(
   { desired, request, onProgress }: RunOptions,
   world: World,
   plan: Plan,
@@ -75,7 +75,7 @@ export function planUndeployedChanges(
 ): Pick<RunState, 'plan' | 'waiting'> {
   const plan = makePlan(desired, world, request);
   const told = new Set(known.map(({ host }) => host));
-  const left: PostponedChange[] = [...plan.waiting, ...withoutFollowUpProblems(plan.problems, known)].filter(
+  const left: PostponedChange[] = [...plan.waiting, ...omitSideEffectsOfUnreachableHosts(plan.problems, known)].filter(
     ({ host }) => !told.has(host),
   );
   return { plan, waiting: left.map(({ broken: _, ...problem }) => problem) };

@@ -6,17 +6,17 @@ import { splitList } from '../base/split-list.ts';
 import { VERBS, type Verb } from '../base/verbs.ts';
 import { parseClusterKnownHosts } from '../diagnose/host-keys.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
-import { allServicesOf, isTool } from '../planner/world/placement.ts';
+import { allServicesOf, isProxyOrMonitoringService } from '../planner/world/placement.ts';
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import { assertGeneratedIsFresh } from '../remote/repository/check-generated.ts';
 import { type DesiredState, readDesiredState } from '../remote/repository/desired-state.ts';
-import { parseOtherClusterBackups } from '../remote/repository/other-backups.ts';
+import { parseExternalBackupSource } from '../remote/repository/other-backups.ts';
 import { headOfMain, readProvenance } from '../remote/repository/provenance.ts';
-import { readServiceSecrets, secretValue, secretValuesToMask } from '../remote/repository/secrets.ts';
+import { readServiceSecrets, secretValuesToMask, secretWithoutTrailingNewline } from '../remote/repository/secrets.ts';
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import { keyringOf, type SshCredentials } from '../remote/ssh/credentials.ts';
 import { decodeApproval } from './approval.ts';
-import { chosenHosts } from './chosen-hosts.ts';
+import { selectHostsByAddress } from './chosen-hosts.ts';
 import type { ProgressCallback } from './contract.ts';
 import type { RunOptions } from './run-state.ts';
 
@@ -68,7 +68,7 @@ export async function prepareRun(
   const { keys } = keyringOf(credentials);
   const clone = dirname(resolve(input.generated));
   const password = passwordOf(desired.cluster, input.password, env);
-  const source = input.mode === 'restore' ? parseOtherClusterBackups(input.from ?? '', desired.cluster, env) : null;
+  const source = input.mode === 'restore' ? parseExternalBackupSource(input.from ?? '', desired.cluster, env) : null;
   const service_secrets = source === null ? readServiceSecrets(desired.cluster, input, env) : {};
   const databases = databasesOf(input);
   const counters = newSshCounters();
@@ -84,7 +84,7 @@ export async function prepareRun(
     headOfMain: () => headOfMain(clone, env, input.token),
     request: requestOf(input, desired),
     approved: decodeApproval(input.approved),
-    why: runReason(input, env),
+    why: requireReasonIfManualRun(input, env),
     dryRun: input.dryRun,
     checkWrites: input.checkWrites,
     connection: {
@@ -153,7 +153,7 @@ function withTimeouts({ cluster, ...rest }: DesiredState, wanted: string): Desir
 function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvironment): string | null {
   // Commands that send no SQL pass '', because they need no password.
   if (cluster.password_env === null || given === '') return null;
-  const value = secretValue(given ?? env[cluster.password_env]);
+  const value = secretWithoutTrailingNewline(given ?? env[cluster.password_env]);
   if (value && !/[\r\n]/.test(value)) return value;
   if (value) {
     throw new DeployError({
@@ -172,11 +172,11 @@ function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvi
 function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }: DesiredState): RunRequest {
   const { intent } = VERBS[mode];
   // A host to drop is no longer in cluster.yaml.
-  if (intent !== 'drop') chosenHosts(cluster, hosts);
+  if (intent !== 'drop') selectHostsByAddress(cluster, hosts);
   const refuse = (message: string, hint: string) => new DeployError({ code: 'E_INPUT', message, hint });
   if (intent === 'reboot' && service !== '')
     throw refuse('A machine reboots with all its services.', 'Leave `service` out.');
-  if (intent !== 'converge' && isTool(service))
+  if (intent !== 'converge' && isProxyOrMonitoringService(service))
     throw refuse(`${service} is no node of the cluster, so ${mode} does not know it.`, 'Deploy: that starts it.');
   if (intent !== 'reboot' && before.trim() !== '')
     throw refuse(`${mode} runs no command on the machines.`, 'Leave `before` out: it is for `reboot`.');
@@ -201,7 +201,10 @@ function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
 }
 
 /** Returns the reason for this run; null if it needs none. @throws DeployError E_NO_REASON */
-export function runReason({ mode, reason, dryRun, approved }: RunInput, env: ProcessEnvironment): string | null {
+export function requireReasonIfManualRun(
+  { mode, reason, dryRun, approved }: RunInput,
+  env: ProcessEnvironment,
+): string | null {
   const why = reason.trim();
   if (why !== '') return why;
   // A normal deploy needs no reason, because its commit explains it. A deploy that somebody starts by hand in a

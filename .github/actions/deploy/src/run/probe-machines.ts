@@ -4,8 +4,8 @@ import { redactText } from '../base/safe-text/redact.ts';
 import { VERBS } from '../base/verbs.ts';
 import { diagnoseCluster } from '../diagnose/diagnose.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
-import { diagnosisProbeQuestions, logProbeQuestions } from '../diagnose/evidence.ts';
-import { evaluatePreflight, preflightProbeQuestions } from '../diagnose/machine-checks.ts';
+import { probesForDiagnosis, probesForServiceLogs } from '../diagnose/evidence.ts';
+import { evaluatePreflight, probesForPreflightChecks } from '../diagnose/machine-checks.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { RESTART_ACTIONS } from '../planner/world/step.ts';
@@ -27,11 +27,11 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   const { world } = state;
   const { cluster } = options.desired;
   if (world === null) return;
-  const answers = await probeMachines(options, machines, diagnosisProbeQuestions(cluster, world));
+  const answers = await probeMachines(options, machines, probesForDiagnosis(cluster, world));
   const found = diagnoseCluster(cluster, world, answers, restartReasons(state));
   // Only `diagnose` keeps D_NOT_DEPLOYED. The reports of other modes have their own list of undeployed changes.
   state.diagnoses = options.mode === 'diagnose' ? found : found.filter(({ code }) => code !== 'D_NOT_DEPLOYED');
-  state.findings = withDiagnosedCauses(state.findings, state.diagnoses);
+  state.findings = addDiagnosesToFindings(state.findings, state.diagnoses);
   if (options.mode !== 'diagnose') return;
   // Clear the problems, because the diagnoses already name the machines that were not reached.
   state.problems = [];
@@ -54,7 +54,7 @@ export async function collectLogs(options: RunOptions, machines: ClusterMachines
   const answers = await probeMachines(
     options,
     machines,
-    new Map(chosen.map(host => [host.address, logProbeQuestions(host, service)])),
+    new Map(chosen.map(host => [host.address, probesForServiceLogs(host, service)])),
   );
   return [...answers].flatMap(([address, { logs }]) =>
     logs.map(({ name, text }) => ({ name: `${address}/${name}`, text })),
@@ -73,7 +73,7 @@ export async function preflight(
   { waves }: Plan,
 ): Promise<{ readonly problems: readonly Problem[]; readonly notes: readonly string[] }> {
   const { cluster } = options.desired;
-  const wanted = preflightProbeQuestions(cluster, world, waves);
+  const wanted = probesForPreflightChecks(cluster, world, waves);
   if (wanted.size === 0) return { problems: [], notes: [] };
   const asked = cluster.hosts.filter(({ address }) => wanted.has(address));
   // While the machines are probed, also open the shell sessions that the deploy needs later. That changes nothing on
@@ -110,7 +110,7 @@ async function probeMachines(
 }
 
 /** Replaces the generic hint of a dead or silent node with its diagnosed cause and fix. */
-export const withDiagnosedCauses = (
+export const addDiagnosesToFindings = (
   findings: readonly Deviation[],
   diagnoses: readonly Diagnosis[],
 ): readonly Deviation[] =>

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { WrittenRows } from '../planner/verify/interruption.ts';
+import type { WriteProbeRowCounts } from '../planner/verify/interruption.ts';
 import type { SqlConnection } from '../remote/starrocks/client.ts';
 import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
 import { streamLoad } from '../remote/starrocks/stream-load.ts';
@@ -7,22 +7,22 @@ import {
   countWrittenRows,
   hasWriteCheckDatabase,
   sendWriteCheckStatement,
+  TEST_WRITE_METHODS,
+  type TestTableReplicaAndBeCounts,
+  type TestWriteMethod,
   WRITE_CHECK_DATABASE,
   WRITE_CHECK_TABLES,
-  WRITE_KINDS,
-  type WriteCheckLayout,
-  type WriteKind,
 } from '../remote/starrocks/write-check-tables.ts';
 import type { ClientProbes } from './client-probes.ts';
 import {
-  type ClientAccess,
+  CLIENT_STATEMENT_TIMEOUT_MS,
   ClientSession,
+  type FrontendConnectionSettings,
   FrontendFailover,
   STATEMENT_INTERVAL_MS,
-  STATEMENT_LIMIT_MS,
 } from './client-session.ts';
 
-interface WriterOptions extends ClientAccess, WriteCheckLayout {
+interface WriterOptions extends FrontendConnectionSettings, TestTableReplicaAndBeCounts {
   readonly http_port: number;
   /** Measures each write, and knows which FEs the run has stopped. */
   readonly probes: Pick<ClientProbes, 'isAway' | 'measure'>;
@@ -36,8 +36,8 @@ export class TestRowWriter {
   readonly #options: WriterOptions;
   readonly #session: ClientSession;
   readonly #loadsAt: FrontendFailover;
-  readonly #acknowledged: Record<WriteKind, number> = { inserts: 0, loads: 0 };
-  readonly #running = new Map<WriteKind, Promise<void>>();
+  readonly #acknowledged: Record<TestWriteMethod, number> = { inserts: 0, loads: 0 };
+  readonly #running = new Map<TestWriteMethod, Promise<void>>();
   #timer: NodeJS.Timeout | undefined;
   #hasTables = false;
   #failure = 'there was no time for it';
@@ -57,18 +57,18 @@ export class TestRowWriter {
   /** Starts writing. Resolves once the first row is written or has failed. */
   begin(): Promise<void> {
     this.#timer = setInterval(() => {
-      for (const kind of WRITE_KINDS) void this.#next(kind);
+      for (const kind of TEST_WRITE_METHODS) void this.#next(kind);
     }, STATEMENT_INTERVAL_MS).unref();
     return this.#next('inserts');
   }
 
-  #next(kind: WriteKind): Promise<void> {
+  #next(kind: TestWriteMethod): Promise<void> {
     const write = this.#running.get(kind) ?? this.#write(kind).finally(() => this.#running.delete(kind));
     this.#running.set(kind, write);
     return write;
   }
 
-  async #write(kind: WriteKind): Promise<void> {
+  async #write(kind: TestWriteMethod): Promise<void> {
     if (!this.#hasTables && kind === 'inserts') await this.#ask(sql => this.#makeTables(sql));
     if (!this.#hasTables) return;
     const number = this.#acknowledged[kind] + 1;
@@ -100,7 +100,7 @@ export class TestRowWriter {
     const { forward, ...fe } = await this.#loadsAt.open(async ({ address: host, forward }) => {
       return { host, port, stream: await forward(host, port), forward };
     });
-    const signal = AbortSignal.timeout(STATEMENT_LIMIT_MS);
+    const signal = AbortSignal.timeout(CLIENT_STATEMENT_TIMEOUT_MS);
     const load = {
       database: WRITE_CHECK_DATABASE,
       table: WRITE_CHECK_TABLES.loads,
@@ -111,7 +111,7 @@ export class TestRowWriter {
     };
     await streamLoad(fe, forward, load).catch(error => {
       this.#loadsAt.leave();
-      throw signal.aborted ? new Error(`The load got no answer within ${STATEMENT_LIMIT_MS / 1000} s`) : error;
+      throw signal.aborted ? new Error(`The load got no answer within ${CLIENT_STATEMENT_TIMEOUT_MS / 1000} s`) : error;
     });
   }
 
@@ -120,7 +120,7 @@ export class TestRowWriter {
    * @param limitMs how long to wait for rows that are missing, because StarRocks may show an acknowledged load some
    * seconds later
    */
-  async finish(limitMs: number): Promise<WrittenRows> {
+  async finish(limitMs: number): Promise<WriteProbeRowCounts> {
     clearInterval(this.#timer);
     await Promise.all(this.#running.values());
     const written = this.#acknowledged.inserts + this.#acknowledged.loads;
@@ -138,7 +138,7 @@ export class TestRowWriter {
 
   async #count(sql: SqlConnection): Promise<number> {
     let found = 0;
-    for (const kind of WRITE_KINDS) found += await countWrittenRows(sql, kind, this.#acknowledged[kind]);
+    for (const kind of TEST_WRITE_METHODS) found += await countWrittenRows(sql, kind, this.#acknowledged[kind]);
     return found;
   }
 
@@ -152,7 +152,7 @@ export class TestRowWriter {
 }
 
 /** Removes the test rows that a killed run has left, if there are any. If this fails, the next run tries again. */
-export async function dropLeftoverTestRows(access: ClientAccess): Promise<void> {
+export async function dropLeftoverTestRows(access: FrontendConnectionSettings): Promise<void> {
   const session = new ClientSession(access, () => false);
   await session
     .ask(async sql => {

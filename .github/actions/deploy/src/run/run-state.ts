@@ -8,8 +8,8 @@ import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
-import type { Known, World } from '../planner/world/world.ts';
-import type { OtherClusterBackups } from '../remote/repository/other-backups.ts';
+import type { KnownOrUnknown, World } from '../planner/world/world.ts';
+import type { ExternalBackupSource } from '../remote/repository/other-backups.ts';
 import type { LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import type { FetchedLog, RunOutcome, RunReport } from '../report/run-report.ts';
 import type { ProgressCallback, StepRecord } from './contract.ts';
@@ -36,7 +36,7 @@ export interface RunOptions extends ClusterMachinesOptions {
   /** `backup` and `restore`: only these databases, whatever cluster.yaml chooses. */
   readonly databases?: readonly string[];
   /** `restore`: the backups of another cluster, to read instead of those in cluster.yaml. */
-  readonly source?: OtherClusterBackups;
+  readonly source?: ExternalBackupSource;
   readonly counters?: () => Readonly<Record<string, number>>;
 }
 
@@ -56,7 +56,7 @@ export interface RunState {
   waiting: readonly PostponedChange[];
   findings: readonly Deviation[];
   /** The tables that have only one or two replicas. Only read-only commands, such as `status`, fill this in. */
-  thin_tables?: Known<LowReplicaTables>;
+  thin_tables?: KnownOrUnknown<LowReplicaTables>;
   diagnoses: readonly Diagnosis[];
   logs: readonly FetchedLog[];
   /** What clients noticed during the run; absent unless it stopped or started a node. */

@@ -3,32 +3,37 @@ import { redactData } from '../base/safe-text/redact.ts';
 import { VERBS } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
 import type { Plan } from '../planner/plan/plan.ts';
-import { demotePendingDeviations } from '../planner/verify/deviation.ts';
+import { demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
 import { verifyCluster } from '../planner/verify/verify.ts';
-import { failuresAmong } from '../planner/world/step.ts';
+import { failuresAmongPostponedChanges } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
-import { findRemovedVariables } from '../remote/repository/earlier-settings.ts';
+import { findRemovedGlobalVariables } from '../remote/repository/earlier-settings.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { applyPlan, rebalanceAfterFailure } from './apply.ts';
-import { killedRunReport, recordRun } from './audit-records.ts';
-import { CANCELLED_WHILE_WAITING } from './cancellation.ts';
-import { hasLeader, hasNewLeavingHosts, withPlanningFacts, withSettingDrift } from './enrich-world.ts';
+import { applyPlan, reenableBalancingAfterFailure } from './apply.ts';
+import { fallbackReportForKilledRun, recordRun } from './audit-records.ts';
+import { CANCELLED_DURING_WAIT_PROBLEM } from './cancellation.ts';
+import {
+  addSettingDriftToState,
+  gatherFactsForPlanner,
+  hasDiscoveredMoreHostsToRemove,
+  hasLeader,
+} from './enrich-world.ts';
 import { ClusterMachines } from './fleet.ts';
-import { catchProblem, closeMachines, runWithGracePeriod } from './frame.ts';
+import { awaitWithCancellationDeadline, catchDeployError, releaseLocksAndDisconnect } from './frame.ts';
 import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
 import {
-  approvalProblem,
+  addConfDifferencesForAdopt,
   checkLastDeployAndPlan,
-  isSuperseded,
-  planSafetyProblem,
+  checkPlanIsApproved,
+  checkPlanIsSafe,
+  isSupersededByNewerCommit,
   planUndeployedChanges,
-  withAdoptionFacts,
 } from './planning.ts';
 import { collectLogs, diagnoseRun, preflight } from './probe-machines.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
-import { unreachedMachineProblems, withoutFollowUpProblems } from './unreached-problems.ts';
+import { omitSideEffectsOfUnreachableHosts, unreachedMachineProblems } from './unreached-problems.ts';
 
 /** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
 type CheckBackups = (options: RunOptions, machines: ClusterMachines) => Promise<Pick<RunState, 'advice' | 'findings'>>;
@@ -53,19 +58,19 @@ export async function executeRun(options: RunOptions, checkBackups: CheckBackups
   const report = () => redactData(buildRunReport(options, machines, state), options.secrets);
   const fails = (problem: Problem) => updateRunState(state, { problems: [problem] });
   try {
-    await runWithGracePeriod(
+    await awaitWithCancellationDeadline(
       options.signal,
       carryOut({ options, machines, clients, state, report, checkBackups }),
-      CANCELLED_WHILE_WAITING,
+      CANCELLED_DURING_WAIT_PROBLEM,
       fails,
     );
     updateRunState(state, await stopSimulatedClients(options, clients, state.problems.length > 0));
-    if (!options.signal.aborted) await catchProblem(diagnoseRun(options, machines, state), fails);
+    if (!options.signal.aborted) await catchDeployError(diagnoseRun(options, machines, state), fails);
     const record = await recordRun(options, machines, state, report);
     return { ...report(), ...record };
   } finally {
     clients.probes?.end();
-    await closeMachines(machines, options.signal);
+    await releaseLocksAndDisconnect(machines, options.signal);
   }
 }
 
@@ -74,16 +79,16 @@ async function carryOut(run: Run): Promise<void> {
   const { options, machines, state } = run;
   const { mode, desired, request, onProgress } = options;
   onProgress({ host: null, service: null, doing: 'observing' });
-  const seen = await machines.connect(await findRemovedVariables(options.generated, desired.cluster));
+  const seen = await machines.connect(await findRemovedGlobalVariables(options.generated, desired.cluster));
   updateRunState(state, { problems: unreachedMachineProblems(machines.unreached, request.hosts) });
-  const { world: observed, notes } = await withPlanningFacts(options, machines, seen);
+  const { world: observed, notes } = await gatherFactsForPlanner(options, machines, seen);
   updateRunState(state, { before: observed, world: observed, notes });
   if (mode === 'diagnose') return;
   if (mode === 'logs') return updateRunState(state, { logs: await collectLogs(options, machines) });
   if (mode === 'unlock') return updateRunState(state, await freeLocksOfDeadRuns(options, machines, observed));
   if (VERBS[mode].watchesDrift && isLocked(observed))
     return void Object.assign(state, { ended: 'locked', problems: [] });
-  const world = await withSettingDrift(options, machines, observed);
+  const world = await addSettingDriftToState(options, machines, observed);
   updateRunState(state, { before: world, world });
   if (VERBS[mode].kind !== 'observe') {
     if (!(await deploy(run, world))) return;
@@ -102,29 +107,32 @@ async function carryOut(run: Run): Promise<void> {
 async function deploy(run: Run, world: World): Promise<boolean> {
   const { options, machines, state } = run;
   const { mode, dryRun } = options;
-  const before = withAdoptionFacts(options, world);
+  const before = addConfDifferencesForAdopt(options, world);
   const plan = await checkLastDeployAndPlan(options, before);
   updateRunState(state, { before, world: before, plan });
   const mayAct = VERBS[mode].kind === 'change' && !dryRun;
   const acts = mayAct && (plan.waves.length > 0 || plan.draining || plan.waits);
   const isRefused = mayAct && plan.problems.length + plan.waiting.length > 0;
   // If main has a newer commit than the approved one, stop without an error: the run for that commit takes over.
-  if ((acts || isRefused) && isSuperseded(options, plan)) {
+  if ((acts || isRefused) && isSupersededByNewerCommit(options, plan)) {
     state.ended = 'superseded';
     return false;
   }
-  updateRunState(state, { waiting: plan.waiting, problems: withoutFollowUpProblems(plan.problems, state.problems) });
+  updateRunState(state, {
+    waiting: plan.waiting,
+    problems: omitSideEffectsOfUnreachableHosts(plan.problems, state.problems),
+  });
   if (!mayAct) return VERBS[mode].watchesDrift === true && !dryRun;
   if (acts && plan.problems.length === 0) {
     updateRunState(state, { problems: await act(run, before, plan) });
-    if (!hasLeader(world) && (await hasNewLeavingHosts(options, state.world))) {
+    if (!hasLeader(world) && (await hasDiscoveredMoreHostsToRemove(options, state.world))) {
       await machines.releaseAll();
       state.problems = [];
       await carryOut(run);
       return false;
     }
   }
-  const hasFailed = (acts && state.problems.length > 0) || failuresAmong(state.waiting).length > 0;
+  const hasFailed = (acts && state.problems.length > 0) || failuresAmongPostponedChanges(state.waiting).length > 0;
   if (hasFailed && state.records.length === 0) return false;
   // A repair of one node does not check whether the rest of the cluster is as declared.
   return state.plan?.problems.length === 0 && VERBS[mode].isOneTask !== true;
@@ -135,24 +143,24 @@ async function deploy(run: Run, world: World): Promise<boolean> {
  * it from starting; [] if it started.
  */
 async function act({ options, machines, clients, state, report }: Run, before: World, first: Plan) {
-  const refusal = approvalProblem(options, first) ?? planSafetyProblem(options, before, first);
+  const refusal = checkPlanIsApproved(options, first) ?? checkPlanIsSafe(options, before, first);
   if (refusal !== null) return [refusal];
   const { problems, notes } = await preflight(options, machines, before, first);
   updateRunState(state, { notes });
   if (problems.length > 0) return problems;
   // Another run may have changed the cluster before this one got the locks, so plan and check the plan's safety again.
-  const world = withAdoptionFacts(options, await lockAndObserve(options, machines, before, first));
+  const world = addConfDifferencesForAdopt(options, await lockAndObserve(options, machines, before, first));
   updateRunState(state, { before: world, world });
   const plan = await checkLastDeployAndPlan(options, world);
   updateRunState(state, { plan, waiting: plan.waiting });
   if (plan.problems.length > 0) return plan.problems;
-  const danger = plan.digest === first.digest ? null : planSafetyProblem(options, world, plan);
+  const danger = plan.digest === first.digest ? null : checkPlanIsSafe(options, world, plan);
   if (danger !== null) return [danger];
-  await options.begins?.(killedRunReport(report(), options, world));
+  await options.begins?.(fallbackReportForKilledRun(report(), options, world));
   const done = await applyPlan(options, machines, clients, world, plan);
   updateRunState(state, done);
   if (done.problems.length > 0 && !options.signal.aborted)
-    updateRunState(state, await rebalanceAfterFailure(options, machines, done.world));
+    updateRunState(state, await reenableBalancingAfterFailure(options, machines, done.world));
   return [];
 }
 
@@ -166,7 +174,7 @@ function verified({ desired, mode }: RunOptions, { before, world, records, waiti
     host === null || service === null ? [] : [nodeKey(host, service)],
   );
   const steps = VERBS[mode].kind === 'observe' ? (plan?.waves.flatMap(wave => wave.steps) ?? []) : [];
-  const found = demotePendingDeviations(verifyCluster(desired.cluster, before, world, new Set(named)), [
+  const found = demoteExpectedDeviationsToWarnings(verifyCluster(desired.cluster, before, world, new Set(named)), [
     ...waiting,
     ...steps,
   ]);

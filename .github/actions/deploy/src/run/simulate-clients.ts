@@ -2,10 +2,10 @@ import { makeProblem, type Problem } from '../base/error.ts';
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import { sqlAccountOf } from '../remote/starrocks/login.ts';
-import { WRITE_KINDS, writeCheckTable } from '../remote/starrocks/write-check-tables.ts';
-import { GRACE_MS, GracePeriod } from './cancellation.ts';
+import { TEST_WRITE_METHODS, testWriteTableName } from '../remote/starrocks/write-check-tables.ts';
+import { CANCELLATION_DEADLINES_MS, GracePeriod } from './cancellation.ts';
 import { ClientProbes } from './client-probes.ts';
-import type { Fleet } from './contract.ts';
+import type { FleetOperations } from './contract.ts';
 import type { ClusterMachines } from './fleet.ts';
 import { dropLeftoverTestRows, TestRowWriter } from './row-writer.ts';
 import type { RunOptions, RunState } from './run-state.ts';
@@ -19,7 +19,7 @@ export interface SimulatedClients {
 
 interface Played {
   /** Runs operations on the machines, and tells the simulated clients about each one. */
-  readonly fleet: Fleet;
+  readonly fleet: FleetOperations;
   /**
    * Called before steps start, so that the simulated clients can create their test tables. Returns true if that took
    * time, so that the caller observes the cluster again.
@@ -64,7 +64,7 @@ export function startSimulatedClients(
       probes,
     });
     clients.rows = rows;
-    await GracePeriod.of(options.signal).within(GRACE_MS.observe, rows.begin());
+    await GracePeriod.of(options.signal).within(CANCELLATION_DEADLINES_MS.observe, rows.begin());
     return true;
   };
   return { fleet: probes.watch(machines), before };
@@ -84,7 +84,7 @@ export async function stopSimulatedClients(
   const measured = interruption && { interruption };
   if (clients.rows === undefined) return { ...measured };
   const limit = hasFailed ? ROW_WAIT_SECONDS.failed : ROW_WAIT_SECONDS.changed;
-  const found = await GracePeriod.of(signal).within(GRACE_MS.run, clients.rows.finish(limit * 1000));
+  const found = await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.run, clients.rows.finish(limit * 1000));
   const rows = found ?? { written: 0, lost: null };
   const { failure } = clients.rows;
   const notes =
@@ -101,5 +101,5 @@ const rowsLost = (lost: number, written: number): Problem =>
   makeProblem({
     code: 'E_ROWS_LOST',
     message: `${lost} of ${written} rows are gone that StarRocks acknowledged while this run changed nodes.`,
-    hint: `Check your own tables for lost rows before you go on. The ids that are left are in ${WRITE_KINDS.map(writeCheckTable).join(' and ')}, until the next run that changes a node.`,
+    hint: `Check your own tables for lost rows before you go on. The ids that are left are in ${TEST_WRITE_METHODS.map(testWriteTableName).join(' and ')}, until the next run that changes a node.`,
   });

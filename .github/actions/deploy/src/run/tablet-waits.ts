@@ -3,14 +3,14 @@ import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/wordi
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import { countBackendsAcceptingTablets } from '../planner/world/cluster-model.ts';
-import { buildView, type ClusterView, initialRunMemory, isComputeNode } from '../planner/world/cluster-view.ts';
+import { buildView, type ClusterView, initialRunProgress, isComputeNode } from '../planner/world/cluster-view.ts';
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
 import { tabletsLosingMajority, type UnhealthyTablet } from '../planner/world/unhealthy-tablets.ts';
-import { type Known, unknown, type World } from '../planner/world/world.ts';
-import type { RunPolicy } from './contract.ts';
+import { type KnownOrUnknown, unknownWithReason, type World } from '../planner/world/world.ts';
+import type { ConvergeOptions } from './contract.ts';
 
-interface Options extends Pick<RunPolicy, 'onProgress'> {
-  readonly tablets: (leader: string) => Promise<Known<readonly UnhealthyTablet[]>>;
+interface Options extends Pick<ConvergeOptions, 'onProgress'> {
+  readonly tablets: (leader: string) => Promise<KnownOrUnknown<readonly UnhealthyTablet[]>>;
   /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
   readonly cloneError: (leader: string) => Promise<string | null>;
   /** How long the stop of a BE may be delayed while no further tablet becomes healthy. */
@@ -25,7 +25,7 @@ const TABLES_SHOWN = 2;
 /**
  * Queries which tablets are unhealthy while a run waits for their repair. The planner knows only how many there are.
  */
-export class TabletWatch {
+export class UnhealthyTabletMonitor {
   readonly #options: Options;
   #last: { readonly at: number; readonly tablets: readonly UnhealthyTablet[]; readonly text: string } | null = null;
   #held: { readonly since: number; readonly fewest: number } | null = null;
@@ -101,8 +101,8 @@ export class TabletWatch {
     return true;
   };
 
-  async #read({ rows }: ClusterView): Promise<Known<readonly UnhealthyTablet[]>> {
-    return rows?.leader == null ? unknown('no leader answers') : this.#options.tablets(rows.leader);
+  async #read({ rows }: ClusterView): Promise<KnownOrUnknown<readonly UnhealthyTablet[]>> {
+    return rows?.leader == null ? unknownWithReason('no leader answers') : this.#options.tablets(rows.leader);
   }
 
   #remember(tablets: readonly UnhealthyTablet[]): void {
@@ -139,7 +139,7 @@ const notStopped = (keys: readonly string[], why: string, seconds: number): Prob
   hint: 'Give these tables as many working BEs as they have replicas, or write `allow_outage: true` into cluster.yaml if their writes may fail for now.',
 });
 
-interface RepairWaitOptions extends Pick<RunPolicy, 'onProgress' | 'signal' | 'tablets'> {
+interface RepairWaitOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal' | 'tablets'> {
   readonly steps: readonly Step[];
   readonly observe: (before: World) => Promise<World>;
   /** If StarRocks repairs no tablet for this long, the remaining ones count as permanently unhealthy. */
@@ -169,7 +169,7 @@ export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOp
     });
     await sleep(pollMs);
     world = await observe(world);
-    left = repairable(buildView({ ...v, world, memory: initialRunMemory(world) }));
+    left = repairable(buildView({ ...v, world, memory: initialRunProgress(world) }));
     if (left < fewest) since = performance.now();
     fewest = Math.min(fewest, left);
   }

@@ -3,10 +3,10 @@ import type { Problem } from '../base/error.ts';
 import { diagnoseFromLog } from '../diagnose/diagnose.ts';
 import { exitMayBeTransient, LOG_EXCERPT_MARKER, logExcerpt } from '../diagnose/logs.ts';
 import type { ClusterNode, ClusterView } from '../planner/world/cluster-view.ts';
-import { isTool } from '../planner/world/placement.ts';
+import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
 import type { PlannerDecision } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
-import type { Fleet } from './contract.ts';
+import type { FleetOperations } from './contract.ts';
 
 /** The interval at which machines are observed during a wait. */
 const MACHINE_POLL_MS = 2000;
@@ -78,7 +78,7 @@ export class CrashLoopDetector {
 
   /** Returns the first of these nodes that keeps crashing for a permanent reason; null if there is none. */
   async findCrashingNode(
-    fleet: Fleet,
+    fleet: FleetOperations,
     nodes: readonly ClusterNode[],
     limitSeconds: number,
   ): Promise<{ readonly node: ClusterNode; readonly problem: Problem } | null> {
@@ -117,10 +117,10 @@ const crashLoopProblem = ({ key, host, container }: ClusterNode, ends: number): 
 });
 
 const kindOf = (service: ServiceName): 'fe' | 'be' | null =>
-  isTool(service) ? null : service === 'starrocks-fe' ? 'fe' : 'be';
+  isProxyOrMonitoringService(service) ? null : service === 'starrocks-fe' ? 'fe' : 'be';
 
 /** Returns the nodes that a wait is for; none if it concerns the cluster as a whole. */
-export const awaitedNodes = (
+export const nodesBeingWaitedFor = (
   { hosts, service }: Extract<PlannerDecision, { kind: 'wait' }>,
   v: ClusterView,
 ): ClusterNode[] =>
@@ -135,8 +135,8 @@ const DIAGNOSE_HINT = 'Find the cause with `npm run repair -- diagnose` and `log
 const MAX_NODES_SHOWN = 3;
 
 /** Adds details about these nodes to a problem: their state in StarRocks, containers, log lines and likely causes. */
-export async function withNodeDiagnosis(
-  fleet: Pick<Fleet, 'logs'>,
+export async function addNodeDiagnosisToProblem(
+  fleet: Pick<FleetOperations, 'logs'>,
   problem: Problem,
   nodes: readonly ClusterNode[],
   v: ClusterView,

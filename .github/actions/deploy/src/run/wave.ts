@@ -1,24 +1,29 @@
 import { DeployError, type Problem } from '../base/error.ts';
 import { unapprovedSteps } from '../planner/plan/approval.ts';
 import { whyStepMustNotStart } from '../planner/plan/refuse-step.ts';
-import { type ClusterView, type MutableRunMemory, reportedStartTime } from '../planner/world/cluster-view.ts';
-import { isRepeatable, type Operation, operationText, rememberOperation } from '../planner/world/operation.ts';
+import { type ClusterView, type MutableRunProgress, reportedStartTime } from '../planner/world/cluster-view.ts';
+import {
+  isRepeatable,
+  type Operation,
+  operationText,
+  recordOperationInRunProgress,
+} from '../planner/world/operation.ts';
 import { type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey } from '../planner/world/world.ts';
-import { notApprovedProblem } from './approval.ts';
-import { cancelledBeforeProblem, GRACE_MS, GracePeriod } from './cancellation.ts';
-import type { Fleet, RunPolicy, StepRecord, StepRecordOutcome } from './contract.ts';
+import { unapprovedStepsProblem } from './approval.ts';
+import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
+import type { ConvergeOptions, FleetOperations, StepRecord, StepRecordOutcome } from './contract.ts';
 
 interface Wave {
   readonly steps: readonly Step[];
   /** The state of the cluster as it was observed right before these steps. */
   readonly v: ClusterView;
-  readonly fleet: Fleet;
+  readonly fleet: FleetOperations;
   /** The facts that the run keeps for the planner between rounds. Each step records its changes here. */
-  readonly memory: MutableRunMemory;
+  readonly memory: MutableRunProgress;
   /** The list to which each step appends its outcome. */
   readonly records: StepRecord[];
-  readonly policy: RunPolicy;
+  readonly policy: ConvergeOptions;
 }
 
 /** Runs the steps of a wave together. When one fails, the others finish their operation and start no new one. */
@@ -27,7 +32,7 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
   const problems: Problem[] = [];
   const grace = GracePeriod.of(signal);
   const more = approved === null ? [] : unapprovedSteps(approved, v.desired, steps);
-  if (approved !== null && more.length > 0) return [notApprovedProblem(more, approved)];
+  if (approved !== null && more.length > 0) return [unapprovedStepsProblem(more, approved)];
   for (const step of steps) {
     const refusal = whyStepMustNotStart(step, v, fleet.locked);
     if (refusal !== null) return [refusal];
@@ -59,7 +64,7 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
     const last = step.operations.findLast(({ kind }) => kind !== 'sql');
     for (const operation of step.operations) {
       if (problems.length > 0 || signal.aborted) {
-        if (problems.length === 0) problems.push(cancelledBeforeProblem(stepTitle(step)));
+        if (problems.length === 0) problems.push(runCancelledProblem(stepTitle(step)));
         return begun ? 'failed' : 'not-begun';
       }
       begun = true;
@@ -68,7 +73,7 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
         const told = (progress: string) =>
           onProgress({ host: step.host, service: step.service, doing: `${operationText(operation)}: ${progress}` });
         const done = fleet.run(operation, operation === last ? 'observe' : 'more', told).then(() => true);
-        if ((await grace.within(GRACE_MS.operation, done)) === null) {
+        if ((await grace.within(CANCELLATION_DEADLINES_MS.operation, done)) === null) {
           problems.push(leftRunning(step, operation));
           return 'running';
         }
@@ -83,7 +88,7 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
   }
 
   function remember(operation: Operation): void {
-    rememberOperation(memory, operation, v.world);
+    recordOperationInRunProgress(memory, operation, v.world);
     if (operation.kind !== 'activate' && operation.kind !== 'restart') return;
     const key = nodeKey(operation.host, operation.service);
     const node = [...v.frontends, ...v.backends].find(one => one.key === key);

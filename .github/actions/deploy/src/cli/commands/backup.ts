@@ -1,12 +1,12 @@
 import { Option } from 'commander';
-import { backupMetricRules } from '../../features/backup/backup-metrics.ts';
+import { renderBackupPrometheusRules } from '../../features/backup/backup-metrics.ts';
 import { backupListText, listBackups } from '../../features/backup/list-backups.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
-import { nonEmptyValue, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
-import { runInTerminal, type TerminalOptions, verbInputFromOptions } from '../run-in-terminal.ts';
-import { verbCommand } from '../verb-command.ts';
+import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
+import { runClusterCommandInTerminal, runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal.ts';
+import { defineClusterCommand } from '../verb-command.ts';
 
-export const BACKUP_COMMAND = verbCommand('backup', {
+export const BACKUP_COMMAND = defineClusterCommand('backup', {
   group: 'data',
   npmScript: [
     {
@@ -24,7 +24,7 @@ export const BACKUP_COMMAND = verbCommand('backup', {
       .option('--prove', 'bring a part of the newest one back, compare it with the original, and delete it again')
       .addOption(
         new Option('--databases <names>', 'only these, separated by commas; default: as cluster.yaml says')
-          .argParser(nonEmptyValue)
+          .argParser(parseNonEmptyOption)
           .conflicts(['list', 'prove']),
       )
       .option('--dry-run', 'show what would be copied and change nothing')
@@ -42,11 +42,11 @@ interface BackupOptions extends TerminalOptions {
 
 /** Makes a backup, or shows those that are in the bucket. */
 async function backup({ list, rules, ...options }: BackupOptions): Promise<number> {
-  if (list !== true) return runInTerminal('backup', options);
-  const found = await listBackups(await verbInputFromOptions('backup', options), process.env);
+  if (list !== true) return runClusterCommandInTerminal('backup', options);
+  const found = await listBackups(await runInputFromCliOptions('backup', options), process.env);
   if (rules === true) {
     const { cluster } = await readDesiredState(options.generated);
-    process.stdout.write(backupMetricRules(cluster, found));
+    process.stdout.write(renderBackupPrometheusRules(cluster, found));
     return 0;
   }
   process.stdout.write(options.json === true ? `${JSON.stringify(found, null, 2)}\n` : `${backupListText(found)}\n`);

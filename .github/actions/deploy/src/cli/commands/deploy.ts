@@ -21,20 +21,20 @@ import { printNotice } from '../output.ts';
 import { prepareMachines } from '../prepare-machines.ts';
 import {
   isPlanRefused,
-  runInTerminal,
+  runClusterCommandInTerminal,
+  runInputFromCliOptions,
   runWithProgress,
   type TerminalOptions,
-  verbInputFromOptions,
 } from '../run-in-terminal.ts';
-import { verbCommand } from '../verb-command.ts';
+import { defineClusterCommand } from '../verb-command.ts';
 import { trustHostKeys } from './trust.ts';
 
-export const PLAN_COMMAND = verbCommand('plan', {
+export const PLAN_COMMAND = defineClusterCommand('plan', {
   group: 'deploy',
   npmScript: [{ does: 'shows what a deploy would do now' }],
 });
 
-export const DEPLOY_COMMAND = verbCommand('deploy', {
+export const DEPLOY_COMMAND = defineClusterCommand('deploy', {
   group: 'deploy',
   npmScript: [
     {
@@ -42,7 +42,7 @@ export const DEPLOY_COMMAND = verbCommand('deploy', {
     },
   ],
   run: (options: TerminalOptions) =>
-    runInTerminal('deploy', options, { plan: prepareAndPlan, afterSuccess: sayWhereToConnect }),
+    runClusterCommandInTerminal('deploy', options, { plan: prepareAndPlan, afterSuccess: sayWhereToConnect }),
 });
 
 /**
@@ -115,7 +115,7 @@ function machinesToPrepare({ hosts, waves, problems, waiting = [], frontends }: 
 async function preparePlanned(options: TerminalOptions, plan: RunReport): Promise<boolean> {
   const hosts = machinesToPrepare(plan);
   if (hosts.length === 0) return false;
-  const input = await verbInputFromOptions('status', { ...options, hosts: hosts.join(',') });
+  const input = await runInputFromCliOptions('status', { ...options, hosts: hosts.join(',') });
   const examiner = new MachineExaminer(await prepareRunWithoutSql(input, process.env));
   try {
     return (await prepareMachines(examiner, await examiner.look(), {})) !== null;

@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
-import { patchAdvice } from '#compiler/releases/upgrade-path.ts';
+import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import { DeployError } from '../../base/error.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { type MachineCheck, toMachineCheck } from '../../diagnose/machine-checks.ts';
@@ -13,16 +13,16 @@ import { gitUrlHost, gitUrlRepository } from '../../remote/github/server.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
-import { secretValue } from '../../remote/repository/secrets.ts';
+import { secretWithoutTrailingNewline } from '../../remote/repository/secrets.ts';
 import { describeKeys } from '../../remote/ssh/credentials.ts';
 import {
   checksSummary,
   type DoctorCheck,
   detailedCheckLines,
-  doctorScreen,
   HERE,
   hostsToPrepare,
   passedCheckLines,
+  renderDoctorSummary,
 } from '../../report/doctor-report.ts';
 import { wrapText } from '../../report/terminal-text.ts';
 import { type MachineCheckResults, MachineExaminer } from '../../run/examine.ts';
@@ -31,8 +31,8 @@ import type { CommandDefinition } from '../command.ts';
 import { checkGitHubSettings, gitHubSetupSteps } from '../github-settings.ts';
 import { withReportOptions } from '../options.ts';
 import { fixableProblems, prepareMachines } from '../prepare-machines.ts';
-import { type TerminalOptions, terminalColour, verbInputFromOptions } from '../run-in-terminal.ts';
-import { loadUserKeys } from '../user-keys.ts';
+import { runInputFromCliOptions, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
+import { loadUserSshKeys } from '../user-keys.ts';
 
 export const DOCTOR_COMMAND: CommandDefinition = {
   name: 'doctor',
@@ -88,7 +88,7 @@ async function doctor(options: DoctorOptions): Promise<number> {
   }
   const next = [...(seen === null ? [] : [...placeOfData(seen), ...fixable(seen)]), ...line];
   if (process.stdout.isTTY && options.details !== true)
-    printLines([doctorScreen([...here, ...there], next, terminalColour())]);
+    printLines([renderDoctorSummary([...here, ...there], next, terminalColour())]);
   else
     printLines([
       ...detailedCheckLines(here),
@@ -118,7 +118,7 @@ function fixable(seen: MachineCheckResults): string[] {
 /** Examines the machines, and with `--fix` prepares them. */
 async function examineAndFix(options: DoctorOptions): Promise<MachineCheckResults> {
   const examiner = new MachineExaminer(
-    await prepareRunWithoutSql(await verbInputFromOptions('status', options), process.env),
+    await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env),
   );
   try {
     const seen = await examiner.look();
@@ -236,11 +236,11 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
   if (found[0]?.level !== 'ok') return found;
   const { cluster } = await readDesiredState(options.generated);
   await trial(KEY, async () => {
-    const keys = describeKeys(await loadUserKeys(options.identity));
+    const keys = describeKeys(await loadUserSshKeys(options.identity));
     return `${keys} can be used`;
   });
   if (cluster.password_env !== null) {
-    const there = secretValue(process.env[cluster.password_env]) !== '';
+    const there = secretWithoutTrailingNewline(process.env[cluster.password_env]) !== '';
     found.push(
       localCheck(
         `password of ${cluster.user ?? ROOT_USER}`,
@@ -260,7 +260,7 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
       'npm run trust',
     ),
   );
-  const advice = patchAdvice(cluster.version);
+  const advice = newerPatchOrEndOfLifeNotice(cluster.version);
   found.push(
     localCheck(
       'StarRocks release',

@@ -8,10 +8,15 @@ import type { StreamedCommand } from '../../remote/ssh/connection.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { mergeNotes, problemNote } from '../../report/note.ts';
-import { noteInLog } from '../../report/note-log.ts';
-import { type ClusterAccessOptions, findTargetMachines, openUserPool, type TargetMachine } from '../cluster-access.ts';
+import { renderNoteForLog } from '../../report/note-log.ts';
+import {
+  type ClusterAccessOptions,
+  findTargetMachines,
+  openSshPoolWithUserKeys,
+  type TargetMachine,
+} from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
-import { ADDRESS_OPTION_HELP, nonEmptyValue, SHARED_OPTIONS, withAddressLoginOptions } from '../options.ts';
+import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, parseNonEmptyOption, SHARED_OPTIONS } from '../options.ts';
 import { LineSplitter, writeWithBackpressure } from '../output.ts';
 
 export const EXEC_COMMAND: CommandDefinition = {
@@ -25,12 +30,16 @@ export const EXEC_COMMAND: CommandDefinition = {
     },
   ],
   options: command =>
-    withAddressLoginOptions(
+    addLoginOptionsForAddressFlag(
       command
         .argument('<command...>', 'a text for the remote shell in quotes, or a program and its arguments')
         .passThroughOptions()
         .option(...SHARED_OPTIONS.hosts)
-        .option('--service <name>', 'in the container of this service: starrocks-fe, starrocks-be …', nonEmptyValue)
+        .option(
+          '--service <name>',
+          'in the container of this service: starrocks-fe, starrocks-be …',
+          parseNonEmptyOption,
+        )
         .option(...SHARED_OPTIONS.generated)
         .option(...SHARED_OPTIONS.knownHosts)
         .option(...SHARED_OPTIONS.identity)
@@ -57,7 +66,7 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   const all = await findTargetMachines(options);
   const machines = options.service === undefined ? all : all.filter(machine => carries(machine, options.service ?? ''));
   if (machines.length === 0) throw nowhere(options.service);
-  const reach = await openUserPool(options);
+  const reach = await openSshPoolWithUserKeys(options);
   const running = new Set<StreamedCommand>();
   const stop = () => {
     // A second Ctrl-C ends this program.
@@ -129,7 +138,7 @@ export function summariseOutcomes(outcomes: ReadonlyMap<string, Outcome>): strin
     ...[...ends].map(
       ([code, hosts]) => `${addressRangeText(hosts)}: ${code === null ? 'a signal ended it' : `exit code ${code}`}`,
     ),
-    ...mergeNotes(problems.map(problemNote)).map(note => noteInLog(note, 'never')),
+    ...mergeNotes(problems.map(problemNote)).map(note => renderNoteForLog(note, 'never')),
     '',
   ].join('\n');
 }

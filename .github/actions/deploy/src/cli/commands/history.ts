@@ -4,7 +4,7 @@ import { readRunHistory } from '../../run/audit-records.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
 import { withReportOptions } from '../options.ts';
-import { type TerminalOptions, verbInputFromOptions } from '../run-in-terminal.ts';
+import { runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal.ts';
 
 export const HISTORY_COMMAND: CommandDefinition = {
   name: 'history',
@@ -18,7 +18,7 @@ export const HISTORY_COMMAND: CommandDefinition = {
 
 /** Prints the most recent runs that changed the cluster, newest first. */
 async function history(options: TerminalOptions): Promise<number> {
-  const run = await prepareRunWithoutSql(await verbInputFromOptions('status', options), process.env);
+  const run = await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env);
   const { runs, unreached } = await readRunHistory(run);
   for (const { problem } of unreached.values()) process.stderr.write(`${problemText(problem)}\n`);
   if (options.json === true) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);

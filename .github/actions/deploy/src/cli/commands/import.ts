@@ -1,10 +1,10 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { CompilerRefusal } from '#compiler/command/command-io.ts';
+import { CompilerUserError } from '#compiler/command/command-io.ts';
 import {
   type ImportOptions,
   importFiles,
-  refuseExistingTarget,
+  refuseToOverwriteClusterFile,
   writeImportedFile,
 } from '#compiler/command/import-command.ts';
 import { compile } from '#compiler/compile.ts';
@@ -13,11 +13,11 @@ import { DeployError } from '../../base/error.ts';
 import { importRunningCluster } from '../../features/look/cluster-yaml.ts';
 import { fetchHostKey } from '../../remote/ssh/host-key.ts';
 import { type KnownHosts, knownKeysOf } from '../../remote/ssh/known-hosts.ts';
-import { canAsk } from '../ask.ts';
+import { canPromptUser } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys, readProjectAndUserKnownHosts, scanAndConfirmHostKeys } from '../host-keys.ts';
-import { FIRST_CONTACT_TIMEOUT_S } from '../new-cluster.ts';
-import { withInspectionLoginOptions } from '../options.ts';
+import { NEW_MACHINE_SSH_TIMEOUT_S } from '../new-cluster.ts';
+import { addSqlAndSshLoginOptions } from '../options.ts';
 import { terminalColour } from '../run-in-terminal.ts';
 import { inspectCluster, type LookOptions } from './look.ts';
 
@@ -34,7 +34,7 @@ export const IMPORT_COMMAND: CommandDefinition = {
   ],
   clusters: 'new',
   options: command =>
-    withInspectionLoginOptions(
+    addSqlAndSshLoginOptions(
       command
         .argument('[files...]', 'app.env of each host; starrocks-fe.env and starrocks-be.env beside it give the ports')
         .option('--version <release>', 'the StarRocks release that runs there, such as 4.1.8')
@@ -58,9 +58,9 @@ async function importFrom(files: readonly string[], options: ImportFromOptions):
   const { from = '', ssh, sshUser: user, sshPort: port } = options;
   if (files.length > 0) throw refused('Name env files, or a running cluster with --from, and not both.');
   try {
-    refuseExistingTarget(options);
+    refuseToOverwriteClusterFile(options);
   } catch (error) {
-    throw error instanceof CompilerRefusal ? refused(error.message) : error;
+    throw error instanceof CompilerUserError ? refused(error.message) : error;
   }
   const { cluster, machines } = await inspectCluster(from, options, confirmUnknownHostKeys);
   const written = importRunningCluster(cluster, machines, ssh ? { user, port } : null);
@@ -77,11 +77,11 @@ async function confirmUnknownHostKeys(addresses: readonly string[], options: Loo
   const { knownHosts: file, sshPort: port } = options;
   const known = await readProjectAndUserKnownHosts(file);
   const unknown = addresses.filter(host => knownKeysOf(known, host, port).keys.length === 0);
-  if (unknown.length === 0 || !canAsk()) return known;
+  if (unknown.length === 0 || !canPromptUser()) return known;
   const places = unknown.map(host => ({ host, port }));
   const { keys, said } = await scanAndConfirmHostKeys(
     places,
-    place => fetchHostKey(place, FIRST_CONTACT_TIMEOUT_S),
+    place => fetchHostKey(place, NEW_MACHINE_SSH_TIMEOUT_S),
     {},
   );
   if (said !== 'yes' || keys.length === 0) return known;

@@ -25,18 +25,22 @@ import {
 import { readBytesIfExists } from '../../features/install/read-if-exists.ts';
 import type { TextsByPath } from '../../features/install/release.ts';
 import { UNKNOWN_UPDATE_SOURCE_HINT } from '../../features/install/repository-update.ts';
-import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../features/install/running-program.ts';
+import {
+  detectInstallSource,
+  filesOfRunningRelease,
+  runningProgramPath,
+} from '../../features/install/running-program.ts';
 import { KNOWN_HOSTS_FILE } from '../../remote/repository/known-hosts-file.ts';
 import {
   checkClusterFolderName,
   checkClusterNamesDistinct,
   repositoryClusters,
 } from '../../remote/repository/repository-clusters.ts';
-import { confirmWriting } from '../ask.ts';
+import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys } from '../host-keys.ts';
 import { askForNewCluster, type NewClusterOptions } from '../new-cluster.ts';
-import { nonEmptyValue } from '../options.ts';
+import { parseNonEmptyOption } from '../options.ts';
 import { printLine } from '../output.ts';
 import { terminalColour } from '../run-in-terminal.ts';
 
@@ -52,11 +56,15 @@ export const INIT_COMMAND: CommandDefinition = {
       .option(
         '--hosts <addresses>',
         'its machines, separated by commas; the first one founds the cluster',
-        nonEmptyValue,
+        parseNonEmptyOption,
       )
       .option('--version <release>', 'the StarRocks release to deploy')
-      .option('--ssh-user <name>', 'SSH user of the machines; a user other than root gets `sudo: true`', nonEmptyValue)
-      .option('--data <folder>', 'folder on the machines for StarRocks and its data', nonEmptyValue)
+      .option(
+        '--ssh-user <name>',
+        'SSH user of the machines; a user other than root gets `sudo: true`',
+        parseNonEmptyOption,
+      )
+      .option('--data <folder>', 'folder on the machines for StarRocks and its data', parseNonEmptyOption)
       .option('--dry-run', 'show what would be written')
       .option('--yes', 'do not ask before writing'),
   run: (folder: string, options: InitOptions) =>
@@ -69,12 +77,12 @@ const CLUSTER = 'cluster.yaml';
  * Creates the files of a new repository for one cluster. Reuses an existing cluster.yaml, and never overwrites a file.
  */
 async function init(folder: string, options: InitOptions): Promise<number> {
-  const { action, workflows } = runningRelease();
+  const { action, workflows } = filesOfRunningRelease();
   const own = readBytesIfExists(join(folder, CLUSTER));
   const isEmpty = !existsSync(folder) || readdirSync(folder).length === 0;
   const described = own === null ? await askForNewCluster(options, folder) : null;
   const text = described === null ? decodeText(own ?? Buffer.of()) : newClusterYaml(described.cluster);
-  const origin = await runningProgramOrigin();
+  const origin = await detectInstallSource();
   const files: TextsByPath = new Map([
     ...userOwnedStarterFiles(nameOf(text)),
     // Add editor settings only inside VS Code or one of its forks, which set TERM_PROGRAM in their terminals.
@@ -100,7 +108,7 @@ async function init(folder: string, options: InitOptions): Promise<number> {
   if (own === null) printLine(`\n${text.slice(text.indexOf('\ncluster:') + 1)}`);
   const what = `${CLUSTER}, which is yours, the workflows, and this program with its manuals (${size(bytes)})`;
   printLine(`${escapeControlCharacters(resolve(folder))} gets ${plural(missing.length, 'file')}: ${what}.`);
-  if (!(await confirmWriting(options, 'Write them?', isEmpty ? 'yes' : 'no'))) return 1;
+  if (!(await confirmFileWrites(options, 'Write them?', isEmpty ? 'yes' : 'no'))) return 1;
   for (const [path, wanted] of missing) writeFileAtomically(join(folder, path), wanted);
   const { hostKeys = [] } = described ?? {};
   if (hostKeys.length > 0) await addHostKeys(join(folder, KNOWN_HOSTS_FILE), hostKeys);
@@ -178,7 +186,7 @@ export async function addClusterToRepository(folder: string, name: string, optio
   checkCompiles(place.file, text);
   process.stdout.write(`${place.file}:\n\n${text.replace(/^(?=.)/gm, '  ')}\n`);
   if (options.dryRun === true) return 0;
-  if (!(await confirmWriting(options, 'Write this file?'))) return 1;
+  if (!(await confirmFileWrites(options, 'Write this file?'))) return 1;
   writeFileAtomically(place.file, text);
   if (hostKeys.length > 0) await addHostKeys(join(top, KNOWN_HOSTS_FILE), hostKeys);
   process.stdout.write(`Next:

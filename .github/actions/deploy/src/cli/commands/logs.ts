@@ -16,19 +16,24 @@ import { secretValuesToMask } from '../../remote/repository/secrets.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { problemText } from '../../report/note-log.ts';
 import { reportJson } from '../../report/run-report.ts';
-import { runVerdict } from '../../report/verdict.ts';
+import { runResultSentence } from '../../report/verdict.ts';
 import {
   type ClusterAccessOptions,
   findTargetMachines,
-  openUserPool,
+  openSshPoolWithUserKeys,
   type TargetMachine,
   trustedHostKeys,
 } from '../cluster-access.ts';
-import { ADDRESS_OPTION_HELP, nonEmptyValue, withAddressLoginOptions, withReportOptions } from '../options.ts';
+import {
+  ADDRESS_OPTION_HELP,
+  addLoginOptionsForAddressFlag,
+  parseNonEmptyOption,
+  withReportOptions,
+} from '../options.ts';
 import { LineSplitter, writeWithBackpressure } from '../output.ts';
 import { exitCodeOfReport, runWithProgress, type TerminalOptions } from '../run-in-terminal.ts';
-import { loadUserKeys } from '../user-keys.ts';
-import { verbCommand } from '../verb-command.ts';
+import { loadUserSshKeys } from '../user-keys.ts';
+import { defineClusterCommand } from '../verb-command.ts';
 
 interface FollowOptions extends ClusterAccessOptions {
   readonly service?: string;
@@ -63,7 +68,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
   const { service } = options;
   const sources = all.filter(({ name }) => service === undefined || name === service);
   if (sources.length === 0) throw noSource(all);
-  const reach = await openUserPool(options);
+  const reach = await openSshPoolWithUserKeys(options);
   const ended = new AbortController();
   // Lift the listener limit: every followed log listens to this signal, and Node warns of a leak above ten.
   setMaxListeners(0, ended.signal);
@@ -111,7 +116,7 @@ async function discoverLogs(machines: readonly TargetMachine[], options: FollowO
   const ssh = {
     user,
     port,
-    credentials: await loadUserKeys(options.identity),
+    credentials: await loadUserSshKeys(options.identity),
     knownHosts: await trustedHostKeys(options),
   };
   const seen = await inventoryMachines(addresses, ssh);
@@ -213,7 +218,7 @@ const noSource = (all: readonly LogSource[]): DeployError =>
         : `Choose among ${[...new Set(all.map(({ name }) => name))].join(', ')}.`,
   });
 
-export const LOGS_COMMAND = verbCommand('logs', {
+export const LOGS_COMMAND = defineClusterCommand('logs', {
   group: 'look',
   npmScript: [
     {
@@ -221,11 +226,11 @@ export const LOGS_COMMAND = verbCommand('logs', {
     },
   ],
   options: command =>
-    withAddressLoginOptions(
+    addLoginOptionsForAddressFlag(
       withReportOptions(command)
-        .option('--service <name>', 'only this service', nonEmptyValue)
+        .option('--service <name>', 'only this service', parseNonEmptyOption)
         .option('--out <folder>', 'write them there instead of printing them')
-        .option('--grep <text>', 'only lines with this text, in upper or lower case', nonEmptyValue)
+        .option('--grep <text>', 'only lines with this text, in upper or lower case', parseNonEmptyOption)
         .addOption(new Option('--follow', 'print new lines until Ctrl-C').conflicts(['out', 'json']))
         .addOption(
           new Option('--address <address>', `follow those of ${ADDRESS_OPTION_HELP}`).conflicts(['out', 'json']),
@@ -262,7 +267,7 @@ async function logs(options: LogsOptions): Promise<number> {
   }
   // Problems go to standard error, because a program may read the logs.
   for (const problem of report.problems) process.stderr.write(`${problemText(problem)}\n`);
-  process.stderr.write(`${escapeControlCharacters(runVerdict(report))}\n`);
+  process.stderr.write(`${escapeControlCharacters(runResultSentence(report))}\n`);
   return exitCodeOfReport(report);
 }
 

@@ -2,8 +2,8 @@ import { Option } from 'commander';
 import { capitalize, plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError } from '../../base/error.ts';
 import { assessCluster, type ClusterAssessment } from '../../features/look/assessment.ts';
-import { assessmentPage } from '../../features/look/page.ts';
-import { unknown } from '../../planner/world/world.ts';
+import { renderClusterAssessment } from '../../features/look/page.ts';
+import { unknownWithReason } from '../../planner/world/world.ts';
 import { inventoryMachines } from '../../remote/machine/inventory.ts';
 import type { InventoryByAddress, RunningNode } from '../../remote/machine/machine-seen.ts';
 import type { KnownHosts } from '../../remote/ssh/known-hosts.ts';
@@ -12,9 +12,9 @@ import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { parseFeAddress, withPasswordPrompt } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { readProjectAndUserKnownHosts } from '../host-keys.ts';
-import { withInspectionLoginOptions } from '../options.ts';
-import { runInTerminal, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
-import { loadUserKeys } from '../user-keys.ts';
+import { addSqlAndSshLoginOptions } from '../options.ts';
+import { runClusterCommandInTerminal, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
+import { loadUserSshKeys } from '../user-keys.ts';
 
 export const LOOK_COMMAND: CommandDefinition = {
   name: 'look',
@@ -28,7 +28,7 @@ export const LOOK_COMMAND: CommandDefinition = {
   ],
   clusters: 'each',
   options: command =>
-    withInspectionLoginOptions(command)
+    addSqlAndSshLoginOptions(command)
       .argument(
         '[address]',
         'an FE: ADDRESS, or ADDRESS:QUERY_PORT; default: the cluster of cluster.yaml, as `status` shows it',
@@ -37,7 +37,7 @@ export const LOOK_COMMAND: CommandDefinition = {
       .addOption(new Option('--generated <folder>').default('generated').hideHelp())
       .addOption(new Option('--cluster <file>').default('cluster.yaml').hideHelp()),
   run: (address: string | undefined, options: LookOptions & TerminalOptions) =>
-    address === undefined ? runInTerminal('status', options) : look(address, options),
+    address === undefined ? runClusterCommandInTerminal('status', options) : look(address, options),
 };
 
 export interface LookOptions {
@@ -65,7 +65,9 @@ async function look(address: string, options: LookOptions): Promise<number> {
   const { cluster, machines } = await inspectCluster(address, options);
   const assessment = assessCluster(cluster, machines);
   process.stdout.write(
-    options.json === true ? `${JSON.stringify(assessment, null, 2)}\n` : assessmentPage(assessment, terminalColour()),
+    options.json === true
+      ? `${JSON.stringify(assessment, null, 2)}\n`
+      : renderClusterAssessment(assessment, terminalColour()),
   );
   return exitCode(assessment);
 }
@@ -105,14 +107,14 @@ async function withoutLeader(
   const seen = (await overSsh([host], options, known))[host];
   return seen?.known !== true || seen.value.nodes.length === 0
     ? null
-    : new DeployError({ ...error.problem, ...explainNodesWithoutFe(host, seen.value.nodes) });
+    : new DeployError({ ...error.problem, ...noFeOnHostMessage(host, seen.value.nodes) });
 }
 
 /**
  * Returns the message and the hint for a machine on which nodes run but no FE answers. They name the nodes, suggest
  * another FE to ask, and say how to stop nodes that have left the cluster.
  */
-export function explainNodesWithoutFe(
+export function noFeOnHostMessage(
   host: string,
   nodes: readonly (Pick<RunningNode, 'kind' | 'env'> & { readonly container: { readonly name: string } | null })[],
 ): { readonly message: string; readonly hint: string } {
@@ -142,13 +144,13 @@ async function overSsh(
 ): Promise<InventoryByAddress> {
   const { sshUser: user, sshPort: port, identity } = options;
   try {
-    const credentials = await loadUserKeys(identity);
+    const credentials = await loadUserSshKeys(identity);
     const known = await knownTo(addresses, options);
     printProgress(`Asking ${plural(addresses.length, 'machine')} over SSH …`);
     return await inventoryMachines(addresses, { user, port, credentials, knownHosts: known });
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
-    const why = unknown(error.problem.message.replace(/\.$/, ''));
+    const why = unknownWithReason(error.problem.message.replace(/\.$/, ''));
     return Object.fromEntries(addresses.map(address => [address, why]));
   }
 }

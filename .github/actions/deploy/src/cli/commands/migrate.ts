@@ -9,7 +9,7 @@ import { plural } from '#compiler/diagnostics/wording.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
-import { type Migration, planMigration } from '../../features/install/migration.ts';
+import { planTemplateMigration, type TemplateMigrationPlan } from '../../features/install/migration.ts';
 import { userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
 import {
   PROGRAM_PATH,
@@ -21,14 +21,18 @@ import { readBytesIfExists } from '../../features/install/read-if-exists.ts';
 import type { TextsByPath } from '../../features/install/release.ts';
 import {
   compileWithNewRelease,
-  isFromTemplate,
-  reviewWithNewRelease,
+  isUnmigratedTemplateRepository,
+  runReviewCommandOfNewRelease,
   UNKNOWN_UPDATE_SOURCE_HINT,
   workflowPatch,
 } from '../../features/install/repository-update.ts';
-import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../features/install/running-program.ts';
-import { type TemplateCommit, templateFiles } from '../../features/install/template.ts';
-import { confirmWriting } from '../ask.ts';
+import {
+  detectInstallSource,
+  filesOfRunningRelease,
+  runningProgramPath,
+} from '../../features/install/running-program.ts';
+import { createTemplateFileMatcher, type InitialTemplateCommit } from '../../features/install/template.ts';
+import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { printLine } from '../output.ts';
 import { terminalColour } from '../run-in-terminal.ts';
@@ -56,7 +60,7 @@ const lines = (text: string): string[] => text.split('\0').filter(line => line !
  * it.
  */
 async function migrate(options: MigrateOptions): Promise<number> {
-  const release = runningRelease();
+  const release = filesOfRunningRelease();
   await checkRepository();
   const wanted = new Map([
     ...userOwnedStarterFiles(checkClusters()),
@@ -64,19 +68,19 @@ async function migrate(options: MigrateOptions): Promise<number> {
     ...Object.entries(release.workflows),
   ]);
   const there = await trackedFiles();
-  const plan = planMigration({
+  const plan = planTemplateMigration({
     there,
-    template: templateFiles(await copiedByGitHub()),
+    template: createTemplateFileMatcher(await copiedByGitHub()),
     wanted,
     action: new Map(Object.entries(release.action)),
     deleted: await deletedOf([...wanted.keys()].filter(path => !there.has(path))),
   });
   printLine(overview(plan, there));
   if (options.dryRun === true) return 2;
-  if (!(await confirmWriting(options, 'Do this?'))) return 1;
+  if (!(await confirmFileWrites(options, 'Do this?'))) return 1;
   await apply(plan);
   printLine(`\n${(await compileWithNewRelease(PROGRAM_PATH, '.')).trimEnd()}\n`);
-  const { said, refused } = await reviewWithNewRelease(PROGRAM_PATH);
+  const { said, refused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
   printLine(said);
   printLine('\nNothing is committed or deployed yet. Look at it, then: git add --all && git commit');
   return refused ? 1 : 0;
@@ -84,7 +88,7 @@ async function migrate(options: MigrateOptions): Promise<number> {
 
 /** @throws DeployError E_NOT_A_TEMPLATE, E_NOT_COMMITTED */
 async function checkRepository(): Promise<void> {
-  if (!isFromTemplate('.') || findClusters('.').length === 0)
+  if (!isUnmigratedTemplateRepository('.') || findClusters('.').length === 0)
     throw new DeployError({
       code: 'E_NOT_A_TEMPLATE',
       message: 'This folder is no repository that was made from the template.',
@@ -152,7 +156,7 @@ async function deletedOf(paths: readonly string[]): Promise<Set<string>> {
  * Finds the initial commit that GitHub's **Use this template** button made; null if there is none. That commit holds
  * exactly the template's files, even if the template was between two releases then.
  */
-async function copiedByGitHub(): Promise<TemplateCommit | null> {
+async function copiedByGitHub(): Promise<InitialTemplateCommit | null> {
   const { stdout } = await quiet`git log --max-parents=0 --format=${'%H %ce %s'} HEAD`;
   const commit = /^(\w+) noreply@\S+ Initial commit$/m.exec(stdout)?.[1];
   if (commit === undefined) return null;
@@ -167,7 +171,7 @@ async function copiedByGitHub(): Promise<TemplateCommit | null> {
   };
 }
 
-function overview({ remove, write, aside, workflows, stay, lost }: Migration, there: TextsByPath): string {
+function overview({ remove, write, aside, workflows, stay, lost }: TemplateMigrationPlan, there: TextsByPath): string {
   const list = (title: string, all: readonly string[]): string[] =>
     all.length === 0 ? [] : ['', title, ...all.map(one => `  ${escapeControlCharacters(one)}`)];
   return [
@@ -192,14 +196,14 @@ function overview({ remove, write, aside, workflows, stay, lost }: Migration, th
   ].join('\n');
 }
 
-async function apply({ remove, write, aside }: Migration): Promise<void> {
+async function apply({ remove, write, aside }: TemplateMigrationPlan): Promise<void> {
   const program = readFileSync(runningProgramPath(), 'utf8');
   for (const path of aside) copyFileSync(path, `${path}.orig`);
   for (const path of remove) rmSync(path);
   await quiet`find compiler test .ci .github -type d -empty -delete`;
   for (const [path, text] of write) writeFileAtomically(path, text);
   writeFileAtomically(PROGRAM_PATH, program);
-  const origin = await runningProgramOrigin();
+  const origin = await detectInstallSource();
   if (origin !== null) writeFileAtomically(UPDATE_SOURCE_FILE_PATH, updateSourceFileText(origin));
   else printLine(`\n${UNKNOWN_UPDATE_SOURCE_HINT}`);
   for (const path of [...findClusters('.').map(({ file }) => file), '.vscode/settings.json']) moveSchema(path);

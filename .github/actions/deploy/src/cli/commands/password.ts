@@ -1,7 +1,7 @@
-import { nonEmptyValue, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
-import { verbCommand } from '../verb-command.ts';
+import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
+import { defineClusterCommand } from '../verb-command.ts';
 
-export const PASSWORD_COMMAND = verbCommand('password', {
+export const PASSWORD_COMMAND = defineClusterCommand('password', {
   group: 'byHand',
   npmScript: [{ does: '[changes the password](passwords.md#change-the-password) of root on the running cluster' }],
   options: command =>
@@ -9,7 +9,7 @@ export const PASSWORD_COMMAND = verbCommand('password', {
       .option(
         '--new-password-env <name>',
         'environment variable with the new password; default: that of the old one with _NEW behind it',
-        nonEmptyValue,
+        parseNonEmptyOption,
       )
       .option(...SHARED_OPTIONS.dryRun)
       .option(...SHARED_OPTIONS.yes)

@@ -4,22 +4,22 @@ import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { compile } from '#compiler/compile.ts';
 import type { BeIndex, BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
-import { formatUnchecked } from '#compiler/forms/format.ts';
-import { beLabel, isEphemeralPort } from '#compiler/ports/names.ts';
-import { rewritePorts, type WantedPorts } from '#compiler/ports/rewrite.ts';
+import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
+import { beDisplayName, isEphemeralPort } from '#compiler/ports/names.ts';
+import { type PortsToWrite, rewritePorts } from '#compiler/ports/rewrite.ts';
 import type { BePorts, FePorts } from '#compiler/schema/cluster-yaml.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { blockingConditionProblems, evaluateCondition } from '../../planner/conditions/condition.ts';
 import { isUndeployedMachine, PORTS_ARE_FREE } from '../../planner/conditions/ports.ts';
 import { openedPorts } from '../../planner/world/placement.ts';
-import { observeCommand, parseObservation } from '../../remote/machine/observation.ts';
-import { listenerBlocksAddress } from '../../remote/machine/processes.ts';
+import { parseObservedMachine, readMachineStateCommand } from '../../remote/machine/observation.ts';
+import { socketConflictsWithHostAddress } from '../../remote/machine/processes.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import type { SshConnection } from '../../remote/ssh/connection.ts';
 import { problemText } from '../../report/note-log.ts';
-import { openUserPool } from '../cluster-access.ts';
+import { openSshPoolWithUserKeys } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { SHARED_OPTIONS } from '../options.ts';
 
@@ -55,7 +55,7 @@ interface PortsOptions {
 async function ports(options: PortsOptions): Promise<number> {
   const { cluster } = await readDesiredState(options.generated);
   await assertGeneratedIsFresh(options.cluster, options.generated);
-  const reach = await openUserPool(options, cluster.timeouts.ssh);
+  const reach = await openSshPoolWithUserKeys(options, cluster.timeouts.ssh);
   const ask = async (host: CompiledHost): Promise<NewMachinePorts | DeployedMachinePorts> => {
     try {
       return await readTakenPorts(host, cluster, await reach.connect({ ...host.ssh, address: host.address }));
@@ -104,8 +104,8 @@ export async function readTakenPorts(
 ): Promise<NewMachinePorts | DeployedMachinePorts> {
   const limits = { timeoutMs: cluster.timeouts.query * 1000, maxBytes: 64 * 2 ** 20 };
   const asked = Date.now();
-  const answer = await connection.exec(observeCommand(host), limits);
-  const machine = parseObservation(host, cluster, answer, asked);
+  const answer = await connection.exec(readMachineStateCommand(host), limits);
+  const machine = parseObservedMachine(host, cluster, answer, asked);
   if (!isUndeployedMachine(machine, cluster)) {
     const found = evaluateCondition(PORTS_ARE_FREE, {
       host,
@@ -119,7 +119,7 @@ export async function readTakenPorts(
   const taken = lines.flatMap(line => {
     const [, local, , state] = line.trim().split(/\s+/);
     const [address = '', port = ''] = local?.split(':') ?? [];
-    return state === '0A' && listenerBlocksAddress(address, host.address) ? [Number.parseInt(port, 16)] : [];
+    return state === '0A' && socketConflictsWithHostAddress(address, host.address) ? [Number.parseInt(port, 16)] : [];
   });
   return { host, taken: new Set(taken) };
 }
@@ -208,11 +208,11 @@ interface RewrittenClusterFile {
  */
 export function withChangedPorts(
   text: string,
-  wanted: WantedPorts,
+  wanted: PortsToWrite,
   before: ClusterJson,
   conf?: () => string,
 ): RewrittenClusterFile {
-  const { text: next, unplaced } = rewritePorts(formatUnchecked(text), wanted);
+  const { text: next, unplaced } = rewritePorts(formatClusterYamlWithoutVerifying(text), wanted);
   const { clusterJson, diagnostics } = compile({
     file: 'cluster.yaml',
     text: next,
@@ -233,7 +233,7 @@ export function withChangedPorts(
 }
 
 /** Returns the first port that the edited file gets wrong, as a sentence; undefined if all are right. */
-function difference(before: ClusterJson, after: ClusterJson, { fe, be }: WantedPorts): string | undefined {
+function difference(before: ClusterJson, after: ClusterJson, { fe, be }: PortsToWrite): string | undefined {
   const ports = { ...after.fe_ports };
   for (const [name, port] of Object.entries(fe))
     if (Object.entries(ports).every(one => one[0] !== name || one[1] !== port)) return `${name} would not be ${port}.`;
@@ -253,17 +253,17 @@ function difference(before: ClusterJson, after: ClusterJson, { fe, be }: WantedP
   return undefined;
 }
 
-export const describePorts = ({ fe, be }: WantedPorts): string[] => [
+export const describePorts = ({ fe, be }: PortsToWrite): string[] => [
   ...Object.entries(fe).map(([name, port]) => `all FEs: ${name} ${port}`),
   ...be.flatMap(({ address, index, ports }) =>
-    Object.entries(ports).map(([name, port]) => `${address}, ${beLabel(index)}: ${name} ${port}`),
+    Object.entries(ports).map(([name, port]) => `${address}, ${beDisplayName(index)}: ${name} ${port}`),
   ),
 ];
 
 /** Writes the ports into the cluster file. @returns the lines to print */
 async function writePorts(
   { cluster: file, generated }: { readonly cluster: string; readonly generated: string },
-  wanted: WantedPorts,
+  wanted: PortsToWrite,
   before: ClusterJson,
 ): Promise<string[]> {
   const old = decodeText(await readFile(file));

@@ -1,36 +1,37 @@
 /** The commands that do one operation by hand: `npm run repair -- VERB`. */
 
-import { nonEmptyValue } from '../options.ts';
+import { parseNonEmptyOption } from '../options.ts';
 import {
   exitCodeOfReport,
   printReport,
-  runInTerminal,
+  runClusterCommandInTerminal,
   runWithProgress,
   type TerminalOptions,
 } from '../run-in-terminal.ts';
-import { verbCommand, withChangeOptions } from '../verb-command.ts';
+import { addMutatingCommandOptions, defineClusterCommand } from '../verb-command.ts';
 
-export const RESTART_COMMAND = verbCommand('restart', { group: 'byHand' });
-export const REGISTER_COMMAND = verbCommand('register', { group: 'byHand' });
-export const DROP_COMMAND = verbCommand('drop', { group: 'byHand' });
-export const STOP_COMMAND = verbCommand('stop', { group: 'byHand' });
-export const START_COMMAND = verbCommand('start', { group: 'byHand' });
-export const ADOPT_COMMAND = verbCommand('adopt', { group: 'byHand' });
+export const RESTART_COMMAND = defineClusterCommand('restart', { group: 'byHand' });
+export const REGISTER_COMMAND = defineClusterCommand('register', { group: 'byHand' });
+export const DROP_COMMAND = defineClusterCommand('drop', { group: 'byHand' });
+export const STOP_COMMAND = defineClusterCommand('stop', { group: 'byHand' });
+export const START_COMMAND = defineClusterCommand('start', { group: 'byHand' });
+export const ADOPT_COMMAND = defineClusterCommand('adopt', { group: 'byHand' });
 
-export const REBOOT_COMMAND = verbCommand('reboot', {
+export const REBOOT_COMMAND = defineClusterCommand('reboot', {
   group: 'byHand',
   options: command =>
-    withChangeOptions(command).option(
+    addMutatingCommandOptions(command).option(
       '--before <command>',
       'a shell command that runs on each machine before it reboots; if it fails, the run stops there',
-      nonEmptyValue,
+      parseNonEmptyOption,
     ),
 });
 
-export const UNLOCK_COMMAND = verbCommand('unlock', {
+export const UNLOCK_COMMAND = defineClusterCommand('unlock', {
   group: 'byHand',
   // Without `--reason`, the command only shows the locks and frees none.
-  run: (options: TerminalOptions) => (options.reason?.trim() ? runInTerminal('unlock', options) : showLocks(options)),
+  run: (options: TerminalOptions) =>
+    options.reason?.trim() ? runClusterCommandInTerminal('unlock', options) : showLocks(options),
 });
 
 async function showLocks(options: TerminalOptions): Promise<number> {

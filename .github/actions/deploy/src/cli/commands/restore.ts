@@ -1,18 +1,18 @@
 import { Option } from 'commander';
 import { DeployError } from '../../base/error.ts';
 import { backupContentsText, listBackups } from '../../features/backup/list-backups.ts';
-import { canAsk } from '../ask.ts';
-import { nonEmptyValue, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
+import { canPromptUser } from '../ask.ts';
+import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import {
   confirmAndRun,
   exitCodeOfReport,
-  runInTerminal,
+  runClusterCommandInTerminal,
+  runInputFromCliOptions,
   type TerminalOptions,
-  verbInputFromOptions,
 } from '../run-in-terminal.ts';
-import { verbCommand } from '../verb-command.ts';
+import { defineClusterCommand } from '../verb-command.ts';
 
-export const RESTORE_COMMAND = verbCommand('restore', {
+export const RESTORE_COMMAND = defineClusterCommand('restore', {
   group: 'data',
   npmScript: [
     { args: 'WHAT', does: '[restores a table, a database or everything](restore.md), and never overwrites data' },
@@ -26,7 +26,7 @@ export const RESTORE_COMMAND = verbCommand('restore', {
       )
       .addOption(
         new Option('--databases <names>', 'with all: only these, separated by commas')
-          .argParser(nonEmptyValue)
+          .argParser(parseNonEmptyOption)
           .conflicts(['swap', 'metadata']),
       )
       .addOption(
@@ -56,11 +56,11 @@ interface RestoreOptions extends TerminalOptions {
 async function restoreWhat(what: string | undefined, options: RestoreOptions): Promise<number> {
   if (options.metadata === true && what !== undefined)
     throw misused('The metadata is of the whole cluster.', `Leave out ${what}.`);
-  if (options.metadata === true) return runInTerminal('restore', { ...options, task: 'metadata' });
+  if (options.metadata === true) return runClusterCommandInTerminal('restore', { ...options, task: 'metadata' });
   if (options.swap === true && what === undefined)
     throw misused('A swap needs the name of the table that it replaces.', 'npm run restore -- sales.orders --swap');
   if (what !== undefined) return options.swap === true ? swap(what, options) : restoreData(what, options);
-  const found = await listBackups(await verbInputFromOptions('restore', options), process.env);
+  const found = await listBackups(await runInputFromCliOptions('restore', options), process.env);
   process.stdout.write(`${backupContentsText(found, options.from ?? '')}\n`);
   return 0;
 }
@@ -69,13 +69,13 @@ async function restoreData(what: string, options: RestoreOptions): Promise<numbe
   const report = await confirmAndRun('restore', { ...options, what });
   // Offer to swap the restored copy with the existing table only interactively. `--yes` covers just the restore, which
   // replaces nothing; a swap needs its own confirmation that names the table.
-  const isAsked = canAsk() && options.yes !== true && options.json !== true;
+  const isAsked = canPromptUser() && options.yes !== true && options.json !== true;
   if (report.beside === undefined || !isAsked) return exitCodeOfReport(report);
   // Declining the swap does not fail the command, because the restore itself has succeeded.
   return (await swap(report.beside, options)) === 1 ? 1 : exitCodeOfReport(report);
 }
 
 const swap = (what: string, options: RestoreOptions): Promise<number> =>
-  runInTerminal('restore', { ...options, what, task: 'swap' });
+  runClusterCommandInTerminal('restore', { ...options, what, task: 'swap' });
 
 const misused = (message: string, hint: string): DeployError => new DeployError({ code: 'E_INPUT', message, hint });

@@ -1,6 +1,6 @@
 import { runProgram } from '../../base/run-program.ts';
-import { reviewAgainstCommit } from '../../remote/repository/compare-commits.ts';
-import { reviewScreen } from '../../report/run-screen.ts';
+import { reviewChangesSinceCommit } from '../../remote/repository/compare-commits.ts';
+import { renderReviewSummaryScreen } from '../../report/run-screen.ts';
 import type { CommandDefinition } from '../command.ts';
 import { SHARED_OPTIONS } from '../options.ts';
 import { terminalColour } from '../run-in-terminal.ts';
@@ -32,7 +32,7 @@ interface ReviewOptions {
  */
 async function reviewInTerminal({ base, generated, knownHosts }: ReviewOptions): Promise<number> {
   const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
-  const { found } = await reviewAgainstCommit(stdout.trim() || base, { generated, knownHosts });
-  process.stdout.write(reviewScreen(found, terminalColour()));
+  const { found } = await reviewChangesSinceCommit(stdout.trim() || base, { generated, knownHosts });
+  process.stdout.write(renderReviewSummaryScreen(found, terminalColour()));
   return found.problems.length > 0 ? 1 : found.nothing ? 0 : 2;
 }

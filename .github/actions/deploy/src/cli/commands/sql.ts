@@ -10,15 +10,19 @@ import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { dialTcp } from '../../remote/ssh/dial.ts';
 import { type SqlValue, StatementError } from '../../remote/starrocks/client.ts';
-import { type FeRoutes, LeaderSession } from '../../remote/starrocks/leader-session.ts';
-import { findUnclosedPart, splitStatements, type TypedStatement } from '../../remote/starrocks/split-statements.ts';
+import { type FeAddressesAndConnector, LeaderSession } from '../../remote/starrocks/leader-session.ts';
+import {
+  findUnclosedQuoteOrComment,
+  splitStatements,
+  type UserSqlStatement,
+} from '../../remote/starrocks/split-statements.ts';
 import { problemText } from '../../report/note-log.ts';
 import { jsonRowFormatter, resultTable, tabSeparatedLine, verticalTable } from '../../report/sql-result.ts';
 import {
   type ClusterAccessOptions,
-  feRoutesOverSsh,
-  openUserPool,
+  openSshPoolWithUserKeys,
   parseFeAddress,
+  sshTunnelsToFrontends,
   withPasswordPrompt,
 } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
@@ -90,7 +94,7 @@ async function sql(words: readonly string[], options: SqlOptions): Promise<numbe
   }
 }
 
-async function runAll(session: LeaderSession, all: readonly TypedStatement[], { json }: SqlOptions): Promise<number> {
+async function runAll(session: LeaderSession, all: readonly UserSqlStatement[], { json }: SqlOptions): Promise<number> {
   const form = json === true ? 'json' : process.stdout.isTTY ? 'table' : 'tabs';
   // Stop when the reader closes the pipe (`| head`).
   const left = new AbortController();
@@ -109,7 +113,7 @@ async function runAll(session: LeaderSession, all: readonly TypedStatement[], { 
 
 interface Site {
   readonly name: string;
-  readonly ways: FeRoutes;
+  readonly ways: FeAddressesAndConnector;
   readonly user: string;
   /** The environment variable that holds the password; undefined means STARROCKS_PASSWORD. */
   readonly variable: string | undefined;
@@ -120,7 +124,7 @@ interface Site {
 async function siteOf(options: SqlOptions): Promise<Site> {
   if (options.address !== undefined) {
     const { host, query_port } = parseFeAddress(options.address);
-    const to: FeRoutes['to'] = async address => ({
+    const to: FeAddressesAndConnector['to'] = async address => ({
       address,
       clock_skew_ms: 0,
       forward: (name, port) => dialTcp(name, port, LIMIT_MS),
@@ -130,10 +134,10 @@ async function siteOf(options: SqlOptions): Promise<Site> {
   }
   const { cluster } = await readDesiredState(options.generated);
   const { timeouts, user = ROOT_USER, password_env } = cluster;
-  const reach = await openUserPool(options, timeouts.ssh);
+  const reach = await openSshPoolWithUserKeys(options, timeouts.ssh);
   return {
     name: cluster.cluster,
-    ways: feRoutesOverSsh(cluster, reach),
+    ways: sshTunnelsToFrontends(cluster, reach),
     user,
     variable: password_env ?? undefined,
     timeoutMs: timeouts.query * 1000,
@@ -149,11 +153,11 @@ const LOST = '\ufffd';
  * @param script the bytes of standard input, or the text from the command line
  * @throws DeployError E_SQL_SCRIPT if the text cannot be decoded, or if a quote, a comment or a `$$` body is not closed
  */
-export function parseSqlScript(script: Uint8Array | string): readonly TypedStatement[] {
+export function parseSqlScript(script: Uint8Array | string): readonly UserSqlStatement[] {
   const text = `${typeof script === 'string' ? checkedWords(script) : decoded(script)}\n;`;
   const { statements, rest } = splitStatements(text);
   if (rest === '') return statements;
-  const { sign, index } = findUnclosedPart(rest);
+  const { sign, index } = findUnclosedQuoteOrComment(rest);
   const line = lineNumberAt(text, text.length - rest.length + index);
   throw refused(`The ${sign} in line ${line} is never closed.`, 'Close it, or look for one too many above it.');
 }
@@ -199,7 +203,7 @@ const BATCH_ROWS = 1000;
  */
 async function runAndPrintStatement(
   session: LeaderSession,
-  statement: TypedStatement,
+  statement: UserSqlStatement,
   form: SqlOutputFormat,
   signal?: AbortSignal,
 ): Promise<void> {

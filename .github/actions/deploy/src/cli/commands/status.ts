@@ -1,16 +1,16 @@
 /** The commands that report how a declared cluster is doing. */
-import { verbCommand } from '../verb-command.ts';
+import { defineClusterCommand } from '../verb-command.ts';
 
-export const VERIFY_COMMAND = verbCommand('verify', { group: 'look' });
+export const VERIFY_COMMAND = defineClusterCommand('verify', { group: 'look' });
 
-export const STATUS_COMMAND = verbCommand('status', {
+export const STATUS_COMMAND = defineClusterCommand('status', {
   group: 'look',
   npmScript: [{ does: 'shows what runs on each machine, what stops if one fails, and how much is not deployed' }],
 });
 
-export const DRIFT_COMMAND = verbCommand('drift', {
+export const DRIFT_COMMAND = defineClusterCommand('drift', {
   group: 'look',
   npmScript: [{ does: 'shows what differs from `cluster.yaml`, as the workflow `drift` sees it' }],
 });
 
-export const DIAGNOSE_COMMAND = verbCommand('diagnose', { group: 'look' });
+export const DIAGNOSE_COMMAND = defineClusterCommand('diagnose', { group: 'look' });

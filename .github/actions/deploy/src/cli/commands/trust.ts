@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownHostsName, type SshServer, serversWithoutKey } from '../../diagnose/host-keys.ts';
+import { knownHostsName, type SshServer, serversWithUnknownHostKey } from '../../diagnose/host-keys.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { KNOWN_HOSTS_FILE, readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
@@ -12,7 +12,7 @@ import type { HostKey, KnownHosts } from '../../remote/ssh/known-hosts.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys, scanAndConfirmHostKeys } from '../host-keys.ts';
 import { SHARED_OPTIONS } from '../options.ts';
-import { loadUserKeys } from '../user-keys.ts';
+import { loadUserSshKeys } from '../user-keys.ts';
 
 export const TRUST_COMMAND: CommandDefinition = {
   name: 'trust',
@@ -52,13 +52,13 @@ export async function trustHostKeys(options: TrustOptions): Promise<number> {
   const { freshFor } = options;
   if (freshFor !== undefined && existsSync(freshFor)) await assertGeneratedIsFresh(freshFor, options.generated);
   const { cluster } = await readDesiredState(options.generated);
-  const direct = serversWithoutKey(cluster, await readKnownHosts(options.knownHosts)).filter(
+  const direct = serversWithUnknownHostKey(cluster, await readKnownHosts(options.knownHosts)).filter(
     ({ behind }) => behind === null,
   );
   const first = await learn(direct, options, place => fetchHostKey(place, cluster.timeouts.ssh));
   // Machines behind a bastion can be asked only after the bastion's own key is known.
   const known = await readKnownHosts(options.knownHosts);
-  const behind = serversWithoutKey(cluster, known).filter(place => place.behind !== null);
+  const behind = serversWithUnknownHostKey(cluster, known).filter(place => place.behind !== null);
   if (direct.length + behind.length === 0) {
     process.stdout.write(
       'Every machine has a host key already, in cluster.yaml or in the known_hosts file. To replace one, delete it there.\n',
@@ -90,7 +90,7 @@ async function learnBehind(
 ): Promise<Learnt> {
   if (behind.length === 0) return 'written';
   const pool = new ConnectionPool({
-    credentials: await loadUserKeys(options.identity),
+    credentials: await loadUserSshKeys(options.identity),
     knownHosts,
     counters: newSshCounters(),
     signal: new AbortController().signal,

@@ -3,11 +3,11 @@ import { PROGRAM_PATH } from '../../features/install/program-files.ts';
 import {
   type PreparedUpdate,
   prepareUpdate,
-  reviewWithNewRelease,
+  runReviewCommandOfNewRelease,
   workflowPatch,
 } from '../../features/install/repository-update.ts';
-import { releaseForUpdate } from '../../features/install/running-program.ts';
-import { confirmWriting } from '../ask.ts';
+import { releaseFilesForUpdate } from '../../features/install/running-program.ts';
+import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { printLine } from '../output.ts';
 
@@ -38,7 +38,7 @@ export const RELEASE_FILES_COMMAND: CommandDefinition = {
   summary: '',
   group: 'hidden',
   run: () => {
-    process.stdout.write(JSON.stringify(releaseForUpdate()));
+    process.stdout.write(JSON.stringify(releaseFilesForUpdate()));
     return 0;
   },
 };
@@ -60,9 +60,9 @@ async function update(source: string, options: UpdateOptions): Promise<number> {
   try {
     printLine(overview(found));
     if (options.dryRun === true) return 2;
-    if (!(await confirmWriting(options, 'Update?'))) return 1;
+    if (!(await confirmFileWrites(options, 'Update?'))) return 1;
     printLine(`\n${(await found.apply()).trimEnd()}\n`);
-    const { said, refused } = await reviewWithNewRelease(PROGRAM_PATH);
+    const { said, refused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
     printLine(said);
     printLine('\nNothing is deployed yet. Look at `git diff`, and commit it.');
     return refused ? 1 : 0;

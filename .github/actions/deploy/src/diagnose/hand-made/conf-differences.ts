@@ -1,15 +1,15 @@
-import { isIpv6, isNameAddress, shortIpv6 } from '#compiler/contract/address.ts';
+import { isHostNameRatherThanIp, isIpv6, shortIpv6 } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { RESTART_TUNING } from '#compiler/emit/conf.ts';
+import { GRACEFUL_RESTART_CONF_DEFAULTS } from '#compiler/emit/conf.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { isFeDefault } from '#compiler/releases/fe-default.ts';
 import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { holdsSecret, secretProperties } from '#compiler/rules/secret-detection.ts';
 import { heapMib, javaOptionsOf, parseCompiledConf, parseHandWrittenConf } from '../../planner/world/conf-values.ts';
 import { isComputeService, nodeServicesOf } from '../../planner/world/placement.ts';
-import { type HandMadeContainer, known, type World } from '../../planner/world/world.ts';
+import { type HandMadeContainer, knownValue, type World } from '../../planner/world/world.ts';
 import type { DesiredState } from '../../remote/repository/desired-state.ts';
-import { containerDifferences, spillFolderDifference } from './container-differences.ts';
+import { containerDifferences, describeSpillFolderMismatch } from './container-differences.ts';
 
 /**
  * Matches the conf keys that are ignored when a manually started container is compared with cluster.yaml. This tool
@@ -37,7 +37,7 @@ const HARMLESS_JVM_OPTION = /^-(Xm[ns]|Xss|Xlog|XX:(\+Use\w+GC$|ErrorFile=)|Dlog
  * Records for each manually started container how it differs from the container that a deploy would create. Compares
  * the conf files value by value, with variables expanded, and the containers' Docker settings.
  */
-export function withConfDifferences(desired: DesiredState, world: World): World {
+export function compareUnmanagedContainersWithConfig(desired: DesiredState, world: World): World {
   const backends = desired.cluster.hosts.flatMap(({ be }) => be.filter(one => !isComputeService(one))).length;
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {
     if (!answer.known || answer.value.by_hand.length === 0) return [address, answer] as const;
@@ -49,7 +49,7 @@ export function withConfDifferences(desired: DesiredState, world: World): World 
         ...containerDifferences(hand, composeOf(files), secretNames(desired, address, hand.service)),
       ],
     }));
-    return [address, known({ ...answer.value, by_hand })] as const;
+    return [address, knownValue({ ...answer.value, by_hand })] as const;
   });
   return { ...world, hosts: Object.fromEntries(hosts) };
 }
@@ -88,7 +88,7 @@ function confDifferences(
     .map(key => `${kind}.conf: ${key} is ${maskedValue(key, found)} instead of ${maskedValue(key, wanted)}`);
   return [
     ...values,
-    ...(spill === wanted.get(SPILL_KEY) ? [] : spillFolderDifference(hand, composeOf(files), spill)),
+    ...(spill === wanted.get(SPILL_KEY) ? [] : describeSpillFolderMismatch(hand, composeOf(files), spill)),
     ...(kind === 'fe' ? heapDifference(heapMib(wanted), heapMib(found)) : []),
     ...lostOptionsDifference(kind, extraJvmOptions(kind, wanted, found)),
   ];
@@ -152,7 +152,7 @@ const BE_DEFAULTS: Readonly<Record<string, string>> = {
   mem_limit: '90%',
 };
 
-const RESTART_SETTINGS = new Map<string, string>(Object.entries(RESTART_TUNING));
+const RESTART_SETTINGS = new Map<string, string>(Object.entries(GRACEFUL_RESTART_CONF_DEFAULTS));
 
 /** Keys whose values are paths in the container. The folders on the machine are compared instead of these paths. */
 const FOLDER_KEYS = new Set(['meta_dir', 'storage_root_path']);
@@ -176,7 +176,7 @@ export function isEquivalentSetting(
   if (wanted !== undefined && wanted === RESTART_SETTINGS.get(key))
     return found === undefined || found === settingDefault(kind, key, release);
   // A node that is registered by name uses the address of that name, whatever the networks are.
-  if (key === 'priority_networks' && isNameAddress(address)) return true;
+  if (key === 'priority_networks' && isHostNameRatherThanIp(address)) return true;
   // Without `priority_networks` a node picks an IPv4 address. With it, one of the networks must contain the address.
   if (key === 'priority_networks')
     return found === undefined ? !isIpv6(address) : found.split(';').some(one => networkContains(one, address));

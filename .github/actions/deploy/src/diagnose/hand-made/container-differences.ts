@@ -123,7 +123,7 @@ const SPILL_PATH = '/opt/starrocks/be/spill';
  * folder inside the container does not matter.
  * @param folder what the conf file of the running BE names
  */
-export function spillFolderDifference(hand: HandMadeContainer, compose: string, folder: string): string[] {
+export function describeSpillFolderMismatch(hand: HandMadeContainer, compose: string, folder: string): string[] {
   const at = Object.keys(hand.mounts).find(mount => folder === mount || folder.startsWith(`${mount}/`));
   if (at === undefined) return [];
   const is = `${hand.mounts[at]}${folder.slice(at.length)}`;

@@ -6,7 +6,12 @@ import { isJobRunning } from '../../remote/starrocks/running-jobs.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { prepareRun } from '../../run/prepare-run.ts';
 import type { RunOptions } from '../../run/run-state.ts';
-import { BackupOrRestoreRun, type BackupRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
+import {
+  BackupOrRestoreRun,
+  type BackupRunTestOverrides,
+  prepareBackupOrRestoreOptions,
+  utcMinuteText,
+} from './bucket-run.ts';
 import { snapshotCluster } from './cluster-snapshot.ts';
 import { type ClusterDefinitions, readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
 import { beginMetadataBackup } from './fe-metadata.ts';
@@ -14,24 +19,24 @@ import { finalizeBackup, unusedBackupName } from './new-backup.ts';
 import { cleanUpKilledTestRestores, testRestoreBackup } from './prove-backup.ts';
 import { checkAndPruneBackups } from './retention.ts';
 import { BackupCopier } from './starrocks/copier.ts';
-import { BACKUP_INTERRUPTED, type FinishedCopy } from './starrocks/copy-database.ts';
+import { BACKUP_INTERRUPTED_PROBLEM, type FinishedDatabaseCopy } from './starrocks/copy-database.ts';
 import {
-  BACKUP_OBJECTS,
+  BACKUP_FILE_NAMES,
   type Backup,
   type BackupManifest,
   backupStartTime,
-  coversDatabases,
-  type DatabaseChoice,
   goodBackups,
-  type MissingData,
+  type OmittedTableOrDatabase,
+  type SelectedDatabases,
+  selectionIncludesDatabases,
 } from './starrocks/manifest.ts';
 import { isTestRestoreDatabase } from './starrocks/proof-database.ts';
 import { findSnapshotInfoFile } from './starrocks/snapshot-info.ts';
 import {
+  backupFailureHint,
   type Database,
+  databaseBackupFailedError,
   lastBackupJob,
-  notCopiedError,
-  notCopiedHint,
   readDataTableNames,
 } from './starrocks/snapshot-job.ts';
 import {
@@ -49,12 +54,12 @@ import {
  * @throws DeployError for a problem that a person must fix first
  */
 export const backUp = async (...asked: Parameters<typeof prepareRun>): Promise<RunReport> =>
-  runBackup(await prepareWholeClusterRun('A backup', ...asked));
+  runBackup(await prepareBackupOrRestoreOptions('A backup', ...asked));
 
 /** Runs a backup with prepared options, and returns its report. */
-export function runBackup(options: RunOptions, means?: BackupRunOverrides): Promise<RunReport> {
+export function runBackup(options: RunOptions, means?: BackupRunTestOverrides): Promise<RunReport> {
   const run = new BackupOrRestoreRun(options, means);
-  return run.report(makeBackup(run), BACKUP_INTERRUPTED);
+  return run.report(makeBackup(run), BACKUP_INTERRUPTED_PROBLEM);
 }
 
 /** A resumed backup counts as today's backup only if it was begun at most this long ago. */
@@ -103,7 +108,7 @@ async function resumeBackup(
  * @returns whether the backup needs a test restore
  */
 async function planBackup(run: BackupOrRestoreRun, { databases, chosen }: BackupScope): Promise<boolean> {
-  const before = goodBackups(await run.backups()).filter(one => coversDatabases(one.chosen, chosen));
+  const before = goodBackups(await run.backups()).filter(one => selectionIncludesDatabases(one.chosen, chosen));
   const mustProve = databases.length > 0 && needsProof(run.options, before, run.started);
   run.plan([
     ...databases.map(({ name }) => ({ title: `back up ${name}`, reason: 'it has data' })),
@@ -156,7 +161,7 @@ async function beginBackup(
   return { task, repository, note, copier, saveMetadata };
 }
 
-type Copies = ReadonlyMap<string, FinishedCopy>;
+type Copies = ReadonlyMap<string, FinishedDatabaseCopy>;
 
 async function completeBackup(run: BackupOrRestoreRun, work: BackupInProgress, mustProve: boolean): Promise<Copies> {
   const { task, note } = work;
@@ -181,8 +186,8 @@ async function completeBackup(run: BackupOrRestoreRun, work: BackupInProgress, m
 async function copyAll(
   run: BackupOrRestoreRun,
   { task, copier }: BackupInProgress,
-): Promise<{ copies: Copies; missing: MissingData[] }> {
-  const copies = new Map<string, FinishedCopy>();
+): Promise<{ copies: Copies; missing: OmittedTableOrDatabase[] }> {
+  const copies = new Map<string, FinishedDatabaseCopy>();
   await run.runSteps(task.databases, 'E_BACKUP', async database => {
     const copy = await copier.waitForCopy(database);
     copies.set(database.name, copy);
@@ -191,7 +196,7 @@ async function copyAll(
   });
   const hint = 'Correct `backup.databases` in cluster.yaml.';
   run.problems.push(
-    ...task.absent.map(name => notCopiedError({ name }, 'the cluster has none of this name', hint).problem),
+    ...task.absent.map(name => databaseBackupFailedError({ name }, 'the cluster has none of this name', hint).problem),
   );
   const missing = [...task.databases.map(({ name }) => name), ...task.absent].flatMap(name => {
     const why = run.problems.findLast(({ step }) => step === `back up ${name}`)?.message ?? '';
@@ -204,7 +209,7 @@ async function saveMetadataAndManifest(
   run: BackupOrRestoreRun,
   work: BackupInProgress,
   copies: Copies,
-  missing: readonly MissingData[],
+  missing: readonly OmittedTableOrDatabase[],
 ): Promise<Backup> {
   const { task, repository, note, saveMetadata } = work;
   let saved: Pick<BackupManifest, 'metadata'> = {};
@@ -276,17 +281,17 @@ async function proveNewBackup(run: BackupOrRestoreRun, manifest: Backup): Promis
   }
 }
 
-const missingTableProblem = ({ what, why }: MissingData): Problem =>
+const missingTableProblem = ({ what, why }: OmittedTableOrDatabase): Problem =>
   makeProblem({
     code: 'E_BACKUP',
     step: 'backup',
     message: `The table ${what} is not in the backup: ${why}.`,
-    hint: notCopiedHint(why),
+    hint: backupFailureHint(why),
   });
 
 /** The databases that a run copies. */
 interface BackupScope {
-  readonly chosen: DatabaseChoice;
+  readonly chosen: SelectedDatabases;
   /** The chosen databases that have tables with data. */
   readonly databases: readonly Database[];
   /** Databases that have data but were not chosen. */
@@ -330,12 +335,12 @@ async function findInterruptedBackup(run: BackupOrRestoreRun, task: BackupScope)
   for (const one of await unfinishedBackups(bucket)) {
     const isSame =
       one.cluster_id === run.clusterId &&
-      coversDatabases(one.chosen, task.chosen) &&
-      coversDatabases(task.chosen, one.chosen);
+      selectionIncludesDatabases(one.chosen, task.chosen) &&
+      selectionIncludesDatabases(task.chosen, one.chosen);
     // A backup that has no snapshot yet is not a candidate for resuming: another run may be just starting it.
     const isCandidate = isSame && Object.keys(one.snapshots).length > 0;
     const isOver =
-      isTooOldToResume(one, run.started) || (await bucket.find(`${one.name}/${BACKUP_OBJECTS.manifest}`)) !== null;
+      isTooOldToResume(one, run.started) || (await bucket.find(`${one.name}/${BACKUP_FILE_NAMES.manifest}`)) !== null;
     if (isCandidate && !isOver && (await hasSnapshot(run, one))) return one;
     if (isCandidate || isOver) await deleteProgressRecord(bucket, one);
   }
@@ -374,7 +379,7 @@ async function unreadDefinitionNotes(
   { connected: { bucket } }: BackupOrRestoreRun,
   { name }: UnfinishedBackup,
 ): Promise<string[]> {
-  const { untold }: ClusterDefinitions = JSON.parse(await bucket.read(`${name}/${BACKUP_OBJECTS.catalog}`));
+  const { untold }: ClusterDefinitions = JSON.parse(await bucket.read(`${name}/${BACKUP_FILE_NAMES.catalog}`));
   return untold.map(unreadableDefinitionText);
 }
 
@@ -387,5 +392,5 @@ async function saveDefinitions(run: BackupOrRestoreRun, name: string): Promise<v
   run.doing('reading users, grants and views');
   const definitions = await readDefinitions(run.connected.sql);
   run.undone.push(...definitions.untold.map(unreadableDefinitionText));
-  await run.writeJson(`${name}/${BACKUP_OBJECTS.catalog}`, definitions);
+  await run.writeJson(`${name}/${BACKUP_FILE_NAMES.catalog}`, definitions);
 }

@@ -1,6 +1,6 @@
 import { DeployError } from '../../base/error.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import { unknown, type World } from '../../planner/world/world.ts';
+import { unknownWithReason, type World } from '../../planner/world/world.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import { ClusterMachines } from '../../run/fleet.ts';
 import type { RunOptions } from '../../run/run-state.ts';
@@ -40,7 +40,7 @@ export class BackupConnections {
       retry: gap,
       frontends: () => live.frontends(),
       leader: async () => {
-        const rows = await live.readRows({ hosts: this.hosts, cluster: unknown('not asked yet') });
+        const rows = await live.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
         return rows.known ? rows.value.leader : null;
       },
       reconnect: async () => {

@@ -9,7 +9,7 @@ import { backupHealth } from './starrocks/own-backups.ts';
  * Returns the Prometheus rule file that holds the times of the last backups.
  * @param all the newest first
  */
-export function backupMetricRules({ cluster, backup }: ClusterJson, all: readonly Backup[]): string {
+export function renderBackupPrometheusRules({ cluster, backup }: ClusterJson, all: readonly Backup[]): string {
   const { good, flawed } = backupHealth(all, backup?.databases);
   const begun = (one: Backup | undefined) => (one === undefined ? null : backupStartTime(one));
   return renderBackupTimeRules(cluster, {
@@ -27,7 +27,7 @@ export async function publishBackupMetrics(run: BackupOrRestoreRun): Promise<voi
   if (watching.length === 0 || run.isReadOnly) return;
   run.doing('telling Prometheus');
   try {
-    const text = backupMetricRules(cluster, await run.backups());
+    const text = renderBackupPrometheusRules(cluster, await run.backups());
     const write = async () => {
       for (const host of watching) await (await connected.machines.open(host)).writeBackups(text);
     };

@@ -3,19 +3,19 @@ import { DeployError } from '../../base/error.ts';
 import { VERBS } from '../../base/verbs.ts';
 import {
   describeBackupAge,
-  flawedBackupDeviation,
+  incompleteBackupWarning,
   lateBackupDeviations,
   unreadableBucketDeviation,
 } from '../../planner/verify/backups.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
-import { unknown } from '../../planner/world/world.ts';
+import { unknownWithReason } from '../../planner/world/world.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import type { ClusterMachines } from '../../run/fleet.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';
 import { BackupBucket } from './starrocks/backup-bucket.ts';
 import type { BucketClientOptions } from './starrocks/bucket-client.ts';
 import { type Backup, backupStartTime } from './starrocks/manifest.ts';
-import { backupHealth, clusterIdentity, markForeignBackups } from './starrocks/own-backups.ts';
+import { backupHealth, clusterIdentity, markBackupsOfOtherClusters } from './starrocks/own-backups.ts';
 
 /** Opens the bucket of the backups through the reachable machines. */
 export function openBackupBucket(
@@ -46,7 +46,7 @@ export async function checkBackupStatus(
     // whole, so no sample can be tested.
     const isDue = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
     const findings = [
-      ...(flawed === null ? [] : [flawedBackupDeviation(flawed.backup.name, flawed.flaw)]),
+      ...(flawed === null ? [] : [incompleteBackupWarning(flawed.backup.name, flawed.flaw)]),
       ...lateBackupDeviations(backup, all, now).filter(isDue),
     ];
     return { advice: [describeBackupAge(all, now)], findings };
@@ -63,11 +63,11 @@ export async function checkBackupStatus(
 
 async function owned(all: readonly Backup[], machines: ClusterMachines): Promise<Backup[]> {
   if (all.length === 0) return [];
-  const rows = await machines.live.readRows({ hosts: {}, cluster: unknown('not asked yet') });
+  const rows = await machines.live.readRows({ hosts: {}, cluster: unknownWithReason('not asked yet') });
   const cluster = rows.known
     ? clusterIdentity(rows.value.frontends, {})
     : clusterIdentity(null, await machines.observeMachines());
-  return markForeignBackups(all, cluster);
+  return markBackupsOfOtherClusters(all, cluster);
 }
 
 const withoutKeys = (names: readonly string[]): DeployError =>

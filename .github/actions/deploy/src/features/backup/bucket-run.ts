@@ -1,35 +1,35 @@
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
-import { parseShownBytes } from '../../planner/world/gates.ts';
-import { type BackendRow, type ClusterRows, unknown } from '../../planner/world/world.ts';
+import { parseStarRocksByteSize } from '../../planner/world/gates.ts';
+import { type BackendRow, type ClusterStatusRows, unknownWithReason } from '../../planner/world/world.ts';
 import { sqlName } from '../../remote/starrocks/quoting.ts';
 import { checkStorage } from '../../remote/starrocks/storage-check.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import { rejectHostSelection } from '../../run/chosen-hosts.ts';
-import { initialWorld } from '../../run/fleet.ts';
-import { closeMachines, runWithGracePeriod } from '../../run/frame.ts';
+import { rejectHostOrServiceFilter } from '../../run/chosen-hosts.ts';
+import { initialObservedState } from '../../run/fleet.ts';
+import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/frame.ts';
 import { lockHosts } from '../../run/locks.ts';
 import { buildRunReport } from '../../run/make-report.ts';
-import { TaskSteps } from '../../run/own-steps.ts';
+import { TaskStepTracker } from '../../run/own-steps.ts';
 import { prepareRun } from '../../run/prepare-run.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
 import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
 import { BackupConnections } from './backup-connections.ts';
-import { checkKeysStayOutOfLogs, recreateRepository } from './starrocks/backup-repository.ts';
-import type { JobPolling } from './starrocks/copy-database.ts';
+import { recreateRepository, refuseIfReleaseLogsBucketKeys } from './starrocks/backup-repository.ts';
+import type { JobPollingSettings } from './starrocks/copy-database.ts';
 import { type Backup, repositoryName } from './starrocks/manifest.ts';
-import { type ClusterIdentity, clusterIdentity, markForeignBackups } from './starrocks/own-backups.ts';
+import { type ClusterIdentity, clusterIdentity, markBackupsOfOtherClusters } from './starrocks/own-backups.ts';
 import type { RestoreContext } from './starrocks/restore-database.ts';
 
 /**
  * How often a job is polled, and when it counts as stuck. StarRocks itself retries failed uploads for a day, and shows
  * the errors only in SHOW BACKUP.
  */
-const PACE: JobPolling = { pollMs: 3000, stillMs: 600_000 };
+const PACE: JobPollingSettings = { pollMs: 3000, stillMs: 600_000 };
 
 /** The parts of a backup or restore run that tests can replace. */
-export interface BackupRunOverrides {
-  readonly pace?: JobPolling;
+export interface BackupRunTestOverrides {
+  readonly pace?: JobPollingSettings;
   readonly connected?: BackupConnections;
 }
 
@@ -37,7 +37,7 @@ export interface BackupRunOverrides {
 export class BackupOrRestoreRun {
   readonly options: RunOptions;
   readonly connected: BackupConnections;
-  readonly pace: JobPolling;
+  readonly pace: JobPollingSettings;
   readonly started = new Date();
   readonly problems: Problem[] = [];
   /** Sentences for the reader of the report. */
@@ -54,14 +54,14 @@ export class BackupOrRestoreRun {
   beside: string | null = null;
   /** Names of the backups whose files this run has checked. */
   readonly checked = new Set<string>();
-  readonly #steps = new TaskSteps();
-  #rows: ClusterRows | null = null;
+  readonly #steps = new TaskStepTracker();
+  #rows: ClusterStatusRows | null = null;
   /** The name of the StarRocks repository that this run has created to read another cluster's backups, if any. */
   #borrowed: string | null = null;
 
   constructor(
     options: RunOptions,
-    { pace = PACE, connected = new BackupConnections(options) }: BackupRunOverrides = {},
+    { pace = PACE, connected = new BackupConnections(options) }: BackupRunTestOverrides = {},
   ) {
     this.options = options;
     this.connected = connected;
@@ -77,7 +77,7 @@ export class BackupOrRestoreRun {
     const { signal, secrets, dryRun } = this.options;
     const { machines, sql } = this.connected;
     try {
-      await runWithGracePeriod(signal, work, makeProblem(interrupted), one => this.problems.push(one));
+      await awaitWithCancellationDeadline(signal, work, makeProblem(interrupted), one => this.problems.push(one));
       await this.#forgetSource();
       const { started, problems, advice, headline, question, beside } = this;
       const ended = this.#steps.outcome(problems, dryRun ? 'differs' : 'changed');
@@ -92,7 +92,7 @@ export class BackupOrRestoreRun {
       );
     } finally {
       sql.close();
-      await closeMachines(machines, signal);
+      await releaseLocksAndDisconnect(machines, signal);
     }
   }
 
@@ -132,15 +132,15 @@ export class BackupOrRestoreRun {
    * @throws DeployError E_NO_LEADER, or the reason why no machine was reached, or E_BACKUP if StarRocks would log the
    * bucket's keys
    */
-  async observe(): Promise<ClusterRows> {
+  async observe(): Promise<ClusterStatusRows> {
     this.doing('observing');
     const { connected, options } = this;
     const { machines, settings } = connected;
     await connected.connect();
-    const rows = await machines.live.readRows({ hosts: connected.hosts, cluster: unknown('not asked yet') });
+    const rows = await machines.live.readRows({ hosts: connected.hosts, cluster: unknownWithReason('not asked yet') });
     if (rows.known) {
       this.#rows = rows.value;
-      checkKeysStayOutOfLogs(this.release, settings);
+      refuseIfReleaseLogsBucketKeys(this.release, settings);
       return rows.value;
     }
     const [first] = machines.live.frontends().length === 0 ? unreachedMachineProblems(machines.unreached, null) : [];
@@ -169,7 +169,7 @@ export class BackupOrRestoreRun {
 
   /** Returns the backups in the bucket, the newest first; those of other clusters are marked. */
   async backups(): Promise<Backup[]> {
-    return markForeignBackups(await this.connected.bucket.backups(), this.identity);
+    return markBackupsOfOtherClusters(await this.connected.bucket.backups(), this.identity);
   }
 
   get identity(): ClusterIdentity {
@@ -228,7 +228,7 @@ export class BackupOrRestoreRun {
 
   /** Free space of the fullest BE. */
   get freeBytes(): number {
-    return Math.min(...this.#holders().map(({ raw }) => parseShownBytes(raw['AvailCapacity'] ?? '') ?? 0));
+    return Math.min(...this.#holders().map(({ raw }) => parseStarRocksByteSize(raw['AvailCapacity'] ?? '') ?? 0));
   }
 
   /** The interval between the heartbeats by which a test restore shows other runs that it is still alive. */
@@ -248,7 +248,7 @@ export class BackupOrRestoreRun {
   async underLock<T>(work: () => Promise<T>, touched: readonly string[] = []): Promise<T> {
     const { connected, options } = this;
     const { machines } = connected;
-    const lock = () => lockHosts(options, machines, initialWorld(connected.hosts, this.#rows), touched);
+    const lock = () => lockHosts(options, machines, initialObservedState(connected.hosts, this.#rows), touched);
     try {
       await lock().catch(async error => {
         if (!(error instanceof DeployError) || /^E_(LOCKED|NO_MAJORITY)$/.test(error.problem.code)) throw error;
@@ -278,11 +278,11 @@ export const utcMinuteText = (iso: string): string => `${iso.slice(0, 16).replac
  * the whole cluster.
  * @throws DeployError for a problem that a person must fix first
  */
-export async function prepareWholeClusterRun(
+export async function prepareBackupOrRestoreOptions(
   what: string,
   ...asked: Parameters<typeof prepareRun>
 ): Promise<RunOptions> {
   const [input] = asked;
-  rejectHostSelection(input, `${what} is of the whole cluster, and not of some hosts.`);
+  rejectHostOrServiceFilter(input, `${what} is of the whole cluster, and not of some hosts.`);
   return prepareRun(...asked);
 }

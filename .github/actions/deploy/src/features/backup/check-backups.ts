@@ -4,11 +4,11 @@ import { Semaphore } from '../../base/semaphore.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun } from './bucket-run.ts';
 import {
-  BACKUP_OBJECTS,
+  BACKUP_FILE_NAMES,
   type Backup,
   type BackupDamage,
   type BackupManifest,
-  type FileLoss,
+  type MissingOrChangedFiles,
 } from './starrocks/manifest.ts';
 import { checkBackupFolder, checkSnapshotFiles } from './starrocks/snapshot-files.ts';
 
@@ -52,7 +52,7 @@ async function findFaults(
   };
 }
 
-const lossText = (of: string, { count, first }: FileLoss): string =>
+const lossText = (of: string, { count, first }: MissingOrChangedFiles): string =>
   count === 1 ? `in ${of}, ${first}` : `in ${of}, ${first}, and ${count - 1} more`;
 
 function faultsText({ data, others }: Faults): string | null {
@@ -76,7 +76,7 @@ export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup):
   const why = faultsText(await findFaults(run, backup, new Map(Object.keys(databases).map(one => [one, null]))));
   if (why === null) {
     if (before?.by !== 'check') return sound;
-    await bucket.remove(`${name}/${BACKUP_OBJECTS.damaged}`);
+    await bucket.remove(`${name}/${BACKUP_FILE_NAMES.damaged}`);
     run.advice.push(`The backup ${name} has all its files again.`);
     return sound;
   }
@@ -106,7 +106,7 @@ interface NeededTables {
  * silently skips others. Damage elsewhere in the backup is reported, but does not stop the restore.
  * @throws DeployError E_ROWS_LOST, with the newest other backup that has the table
  */
-export async function checkBeforeRestore(
+export async function checkBackupFilesBeforeRestore(
   run: BackupOrRestoreRun,
   backup: BackupManifest & Partial<Backup>,
   plan: readonly NeededTables[],
@@ -124,7 +124,7 @@ export async function checkBeforeRestore(
       code: 'E_ROWS_LOST',
       step: 'check',
       message: `Nothing was restored, because the backup ${name} is damaged: ${why}.`,
-      hint: `${await otherBackupHint(run, backup, lost.of)} ${LIFECYCLE_HINT}`,
+      hint: `${await suggestAlternativeBackup(run, backup, lost.of)} ${LIFECYCLE_HINT}`,
     });
   }
   if (why !== null) run.undone.push(`The backup ${name} is damaged: ${why}. ${LIFECYCLE_HINT}`);
@@ -135,7 +135,11 @@ export async function checkBeforeRestore(
  * Returns a sentence that names the newest other backup of the same cluster that has a table or a database.
  * @param what `sales.orders` or `sales`
  */
-export async function otherBackupHint(run: BackupOrRestoreRun, backup: BackupManifest, what: string): Promise<string> {
+export async function suggestAlternativeBackup(
+  run: BackupOrRestoreRun,
+  backup: BackupManifest,
+  what: string,
+): Promise<string> {
   const has = ({ databases }: Backup): boolean =>
     Object.entries(databases).some(([name, { tables }]) => name === what || tables.some(t => `${name}.${t}` === what));
   const others = (await run.backups()).filter(one => one.name !== backup.name && one.damaged === undefined && has(one));
@@ -150,14 +154,14 @@ export async function otherBackupHint(run: BackupOrRestoreRun, backup: BackupMan
  * Marks a backup as damaged for good, because a restore from it returned wrong data. The mark is stored in the bucket.
  * @param why the reason, as a clause for messages
  */
-export const markDamaged = (run: BackupOrRestoreRun, name: string, why: string): Promise<void> =>
+export const markBackupDamaged = (run: BackupOrRestoreRun, name: string, why: string): Promise<void> =>
   writeDamageMark(run, name, { why, by: 'restore' });
 
 /** Writes the object that marks a backup as damaged. If the bucket refuses the write, the report gets a note. */
 async function writeDamageMark(run: BackupOrRestoreRun, name: string, damage: BackupDamage): Promise<void> {
   if (run.isReadOnly || run.options.dryRun) return;
   try {
-    await run.writeJson(`${name}/${BACKUP_OBJECTS.damaged}`, { format: 1, at: new Date().toISOString(), ...damage });
+    await run.writeJson(`${name}/${BACKUP_FILE_NAMES.damaged}`, { format: 1, at: new Date().toISOString(), ...damage });
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     run.notes.push(`The bucket does not know yet that the backup ${name} is damaged. ${error.problem.message}`);

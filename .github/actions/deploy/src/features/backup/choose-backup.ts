@@ -1,7 +1,7 @@
 import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import { DeployError } from '../../base/error.ts';
 import type { BackupOrRestoreRun } from './bucket-run.ts';
-import { type Backup, coversDatabases, isManifestLost } from './starrocks/manifest.ts';
+import { type Backup, isManifestLost, selectionIncludesDatabases } from './starrocks/manifest.ts';
 
 /**
  * Returns the backup to restore from: the one named `from`, or else this cluster's newest. A cluster that was rebuilt
@@ -25,7 +25,8 @@ export async function chooseBackup(
   // Ignore backups without data: after a cluster was lost and rebuilt, a scheduled run may have backed up the new,
   // still empty cluster.
   const withData = all.filter(one => Object.keys(one.databases).length > 0);
-  const fitting = among === undefined ? withData.filter(one => coversDatabases(one.chosen, wanted)) : all.filter(among);
+  const fitting =
+    among === undefined ? withData.filter(one => selectionIncludesDatabases(one.chosen, wanted)) : all.filter(among);
   const found =
     name === '' ? newestBackup(fitting.length > 0 ? fitting : withData) : all.find(one => one.name === name);
   if (found === undefined) throw noSuchBackupError(run, name);
@@ -35,7 +36,7 @@ export async function chooseBackup(
     run.notes.push(
       `Another cluster of this name, or an earlier one on these machines, has made the backup ${found.name}.`,
     );
-  if (among === undefined && !coversDatabases(found.chosen, wanted))
+  if (among === undefined && !selectionIncludesDatabases(found.chosen, wanted))
     run.undone.push(`The backup ${found.name} was made of ${abbreviateList(found.chosen ?? [], 5)} only.`);
   return found;
 }

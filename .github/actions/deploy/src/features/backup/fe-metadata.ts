@@ -4,12 +4,12 @@ import { DeployError } from '../../base/error.ts';
 import type { World } from '../../planner/world/world.ts';
 import { readMetadataImage, restoredMetadataFolder, writeMetadataImage } from '../../remote/machine/metadata-image.ts';
 import { storageKeysOf } from '../../remote/starrocks/object-storage.ts';
-import { SqlFailure, starrocksMessageClause } from '../../remote/starrocks/sql-failure.ts';
+import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
 import { type BackupOrRestoreRun, utcMinuteText } from './bucket-run.ts';
 import { chooseBackup } from './choose-backup.ts';
-import { BACKUP_INTERRUPTED } from './starrocks/copy-database.ts';
+import { BACKUP_INTERRUPTED_PROBLEM } from './starrocks/copy-database.ts';
 import { type ArchiveLocation, downloadDecrypted, uploadEncrypted } from './starrocks/encrypted-archive.ts';
-import { BACKUP_OBJECTS, backupStartTime, type SavedMetadata } from './starrocks/manifest.ts';
+import { BACKUP_FILE_NAMES, backupStartTime, type SavedFeMetadata } from './starrocks/manifest.ts';
 
 /**
  * Returns where the FE metadata goes in the bucket, and its encryption key. The metadata holds password hashes and the
@@ -18,7 +18,7 @@ import { BACKUP_OBJECTS, backupStartTime, type SavedMetadata } from './starrocks
 function archiveLocation({ connected: { bucket, settings } }: BackupOrRestoreRun, backup: string): ArchiveLocation {
   const key = storageKeysOf(settings)?.secretAccessKey;
   if (key === undefined) throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
-  return { bucket, name: `${backup}/${BACKUP_OBJECTS.metadata}`, key };
+  return { bucket, name: `${backup}/${BACKUP_FILE_NAMES.metadata}`, key };
 }
 
 const frontendsOf = ({ options }: BackupOrRestoreRun): CompiledHost[] =>
@@ -35,7 +35,7 @@ const imageOn = (machine: World['hosts'][string] | undefined): number =>
 export async function beginMetadataBackup(
   run: BackupOrRestoreRun,
   backup: string,
-): Promise<() => Promise<SavedMetadata>> {
+): Promise<() => Promise<SavedFeMetadata>> {
   const { sql, hosts, machines } = run.connected;
   // Remember the highest image number of all FEs; only a higher one counts as new. An FE that was down may fetch the
   // others' old image, which would look new if that FE were compared with itself.
@@ -44,7 +44,7 @@ export async function beginMetadataBackup(
     () => null,
     error => {
       if (!(error instanceof SqlFailure)) throw error;
-      return metadataNotSavedError(starrocksMessageClause(error.message));
+      return metadataNotSavedError(bareStarRocksErrorText(error.message));
     },
   );
   return async () => {
@@ -76,7 +76,7 @@ async function waitForNewImage(
     if (!isHeard) await connected.connect();
     run.doing('waiting for an image of the metadata');
     await sleep(pace.pollMs, undefined, { signal: options.signal }).catch(() => undefined);
-    if (options.signal.aborted) throw new DeployError(BACKUP_INTERRUPTED);
+    if (options.signal.aborted) throw new DeployError(BACKUP_INTERRUPTED_PROBLEM);
   }
 }
 

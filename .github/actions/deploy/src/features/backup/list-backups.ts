@@ -6,7 +6,7 @@ import { prepareRunWithoutSql, type RunInput } from '../../run/prepare-run.ts';
 import { BackupConnections } from './backup-connections.ts';
 import { utcMinuteText } from './bucket-run.ts';
 import { type Backup, backupStartTime } from './starrocks/manifest.ts';
-import { clusterIdentity, markForeignBackups } from './starrocks/own-backups.ts';
+import { clusterIdentity, markBackupsOfOtherClusters } from './starrocks/own-backups.ts';
 
 /** Returns the backups in the bucket, the newest first. One machine must be reachable, but StarRocks need not run. */
 export async function listBackups(input: RunInput, env: ProcessEnvironment): Promise<Backup[]> {
@@ -16,7 +16,7 @@ export async function listBackups(input: RunInput, env: ProcessEnvironment): Pro
     await connected.connect();
     const all = await connected.bucket.backups();
     // Mark backups that another cluster made, unless the user has explicitly asked for another cluster's backups.
-    return options.source === undefined ? markForeignBackups(all, clusterIdentity(null, connected.hosts)) : all;
+    return options.source === undefined ? markBackupsOfOtherClusters(all, clusterIdentity(null, connected.hosts)) : all;
   } finally {
     await connected.machines.close();
   }

@@ -2,12 +2,12 @@ import { DeployError } from '../../base/error.ts';
 import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { checkBackupFiles } from './check-backups.ts';
 import {
-  BACKUP_OBJECTS,
+  BACKUP_FILE_NAMES,
   type Backup,
   type BackupManifest,
   backupName,
   type CopiedDatabase,
-  MANIFEST_FORMAT,
+  MANIFEST_FORMAT_VERSION,
 } from './starrocks/manifest.ts';
 import type { RowCounts } from './starrocks/row-counts.ts';
 import { recordSnapshotFiles } from './starrocks/snapshot-files.ts';
@@ -30,11 +30,11 @@ type ManifestFields = Pick<
 
 /** The objects of a backup's folder that its manifest does not list, because they are written or deleted later. */
 const WRITTEN_LATER: readonly string[] = [
-  BACKUP_OBJECTS.manifest,
-  BACKUP_OBJECTS.copy,
-  BACKUP_OBJECTS.done,
-  BACKUP_OBJECTS.proof,
-  BACKUP_OBJECTS.damaged,
+  BACKUP_FILE_NAMES.manifest,
+  BACKUP_FILE_NAMES.copy,
+  BACKUP_FILE_NAMES.done,
+  BACKUP_FILE_NAMES.proof,
+  BACKUP_FILE_NAMES.damaged,
 ];
 
 /**
@@ -57,11 +57,11 @@ export async function finalizeBackup(
   }
   run.doing('writing the manifest');
   const counts = Object.fromEntries([...copies].map(([database, { rows }]) => [database, rows]));
-  await run.writeJson(`${name}/${BACKUP_OBJECTS.rows}`, counts);
+  await run.writeJson(`${name}/${BACKUP_FILE_NAMES.rows}`, counts);
   const objects = (await bucket.objects(`${name}/`)).filter(one => !WRITTEN_LATER.includes(one.name) && one.size > 0);
   const { cluster } = run.options.desired.cluster;
   await bucket.writeManifest({
-    format: MANIFEST_FORMAT,
+    format: MANIFEST_FORMAT_VERSION,
     cluster,
     cluster_id: run.clusterId,
     release: run.release,

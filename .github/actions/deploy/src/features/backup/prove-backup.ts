@@ -1,14 +1,14 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError, makeProblem } from '../../base/error.ts';
-import { starrocksMessageClause } from '../../remote/starrocks/sql-failure.ts';
+import { bareStarRocksErrorText } from '../../remote/starrocks/sql-failure.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { prepareRun } from '../../run/prepare-run.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import { BackupOrRestoreRun, type BackupRunOverrides, prepareWholeClusterRun } from './bucket-run.ts';
-import { checkBackupFiles, checkBeforeRestore, markDamaged } from './check-backups.ts';
+import { BackupOrRestoreRun, type BackupRunTestOverrides, prepareBackupOrRestoreOptions } from './bucket-run.ts';
+import { checkBackupFiles, checkBackupFilesBeforeRestore, markBackupDamaged } from './check-backups.ts';
 import { chooseBackup } from './choose-backup.ts';
-import { BACKUP_OBJECTS, type Backup, type BackupManifest } from './starrocks/manifest.ts';
+import { BACKUP_FILE_NAMES, type Backup, type BackupManifest } from './starrocks/manifest.ts';
 import { type PartitionsByTable, readPartitions } from './starrocks/partitions.ts';
 import { dropAbandonedTestRestoreDatabases, withTestRestoreDatabase } from './starrocks/proof-database.ts';
 import {
@@ -17,18 +17,18 @@ import {
   type SamplePartition,
   samplePartitionCandidates,
 } from './starrocks/proof-sample.ts';
-import { lostRowProblems, type RestoredTables, restoreDatabase } from './starrocks/restore-database.ts';
-import { isRowCountStillValid, type PartitionCount, type RowCounts } from './starrocks/row-counts.ts';
+import { missingRowsProblems, type RestoredTables, restoreDatabase } from './starrocks/restore-database.ts';
+import { isRowCountStillValid, type PartitionRowCount, type RowCounts } from './starrocks/row-counts.ts';
 
 /**
  * Test-restores the newest backup, without making a new one.
  * @throws DeployError for a problem that a person must fix first
  */
 export const testRestoreNewestBackup = async (...asked: Parameters<typeof prepareRun>): Promise<RunReport> =>
-  runTestRestore(await prepareWholeClusterRun('A backup', ...asked));
+  runTestRestore(await prepareBackupOrRestoreOptions('A backup', ...asked));
 
 /** Runs a test restore with prepared options, and returns its report. */
-export function runTestRestore(options: RunOptions, means?: BackupRunOverrides): Promise<RunReport> {
+export function runTestRestore(options: RunOptions, means?: BackupRunTestOverrides): Promise<RunReport> {
   const run = new BackupOrRestoreRun(options, means);
   return run.report(chooseAndProve(run), PROOF_INTERRUPTED);
 }
@@ -87,7 +87,8 @@ export async function testRestoreBackup(
     }
     run.problems.push(error.problem);
     // Mark the backup as damaged, unless the error comes from the file check, which has marked it already.
-    if (error.problem.step !== 'check') await markDamaged(run, name, starrocksMessageClause(error.problem.message));
+    if (error.problem.step !== 'check')
+      await markBackupDamaged(run, name, bareStarRocksErrorText(error.problem.message));
     return 'it cannot come back whole';
   }
 }
@@ -96,7 +97,7 @@ async function restoreSample(run: BackupOrRestoreRun, backup: BackupManifest, re
   const { name, databases } = backup;
   const { bucket, sql } = run.connected;
   run.doing('choosing tables to bring back');
-  const counts: CountsByDatabase = JSON.parse(await bucket.read(`${name}/${BACKUP_OBJECTS.rows}`));
+  const counts: CountsByDatabase = JSON.parse(await bucket.read(`${name}/${BACKUP_FILE_NAMES.rows}`));
   const samples = chooseSamplePartitions(
     await samplePartitionCandidates({ sql, bucket }, backup, counts),
     name,
@@ -110,7 +111,7 @@ async function restoreSample(run: BackupOrRestoreRun, backup: BackupManifest, re
     to: table,
     ...(partition !== null && { partition }),
   }));
-  await checkBeforeRestore(run, backup, [{ from, tables }]);
+  await checkBackupFilesBeforeRestore(run, backup, [{ from, tables }]);
   const means = { sql, bucket, beatMs: run.beatMs };
   const { result, left } = await withTestRestoreDatabase(
     tables.map(({ to }) => to),
@@ -137,7 +138,7 @@ export async function cleanUpKilledTestRestores(run: BackupOrRestoreRun): Promis
 const countedOf = (
   { database, table, partition }: SamplePartition,
   counts: CountsByDatabase,
-): PartitionCount | undefined => counts[database]?.[table]?.[partition ?? table];
+): PartitionRowCount | undefined => counts[database]?.[table]?.[partition ?? table];
 
 const countsOf = (samples: readonly SamplePartition[], counts: CountsByDatabase): RowCounts =>
   Object.fromEntries(
@@ -188,13 +189,13 @@ async function judgeSample(
   const named = (table: string) => `${database}.${table} of the backup ${name}`;
   const differing = [...values].filter(([, isSame]) => !isSame).map(([table]) => table);
   const problems = [
-    ...lostRowProblems(named, restored),
+    ...missingRowsProblems(named, restored),
     ...differing.map(table => differentValuesProblem(named(table))),
   ];
   run.problems.push(...problems);
   const all = [...restored.tables.keys()].map(table => `${database}.${table}`).join(', ');
   if (problems[0] !== undefined) {
-    await markDamaged(run, name, starrocksMessageClause(problems[0].message));
+    await markBackupDamaged(run, name, bareStarRocksErrorText(problems[0].message));
     return `${all} came back, and not as it was`;
   }
   if (!isRestoreVerified([restored])) throw nothingToCompareError(name);
@@ -255,7 +256,7 @@ export async function recordTestRestore(
 ): Promise<void> {
   if (run.isReadOnly) return;
   try {
-    await run.writeJson(`${name}/${BACKUP_OBJECTS.proof}`, { format: 1, at: new Date().toISOString(), ...proof });
+    await run.writeJson(`${name}/${BACKUP_FILE_NAMES.proof}`, { format: 1, at: new Date().toISOString(), ...proof });
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     run.notes.push(`The bucket does not know yet that this backup has proven itself. ${error.problem.message}`);

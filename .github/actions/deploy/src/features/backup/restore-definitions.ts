@@ -7,15 +7,15 @@ import {
   definitionsOfTable,
   NO_DEFINITIONS,
 } from './definitions/definitions.ts';
-import { legacyBackupStatementsAbout, sendLegacyBackupStatements } from './definitions/format-1.ts';
+import { findLegacyBackupStatements, replayLegacyBackupSql } from './definitions/format-1.ts';
 import type { TableSettings } from './definitions/table-settings.ts';
-import { BACKUP_OBJECTS, type BackupManifest } from './starrocks/manifest.ts';
+import { BACKUP_FILE_NAMES, type BackupManifest } from './starrocks/manifest.ts';
 import { readExistingTables } from './starrocks/restore-database.ts';
 import {
   type RestorePlan,
   type RestoreScope,
   restoreScopeName,
-  restoresAsCopy,
+  restoresUnderDifferentName,
   scopeHasDatabase,
 } from './starrocks/restore-plan.ts';
 
@@ -36,7 +36,9 @@ export async function readSavedDefinitions(
   { name, format }: BackupManifest,
 ): Promise<SavedDefinitions> {
   const { bucket } = run.connected;
-  const found = await bucket.find(`${name}/${format === 1 ? BACKUP_OBJECTS.definitions : BACKUP_OBJECTS.catalog}`);
+  const found = await bucket.find(
+    `${name}/${format === 1 ? BACKUP_FILE_NAMES.definitions : BACKUP_FILE_NAMES.catalog}`,
+  );
   if (format === 1 && found !== null) return { definitions: NO_DEFINITIONS, text: found };
   try {
     return { definitions: JSON.parse(found ?? ''), text: null };
@@ -94,12 +96,12 @@ export async function restoreDefinitions(
     return applyDefinitions(await definitionsToRestore(run, kept, back), into, what => run.doing(what));
   }
   run.notes.push(NOT_IN_FORMAT_1);
-  if (plans.some(restoresAsCopy)) return [];
+  if (plans.some(restoresUnderDifferentName)) return [];
   run.doing('restoring users, grants and views');
-  if (part.kind === 'all') return sendLegacyBackupStatements(sql, kept.text);
-  return legacyBackupStatementsAbout(kept.text, part.database, part.kind === 'table' ? part.table : null).map(
+  if (part.kind === 'all') return replayLegacyBackupSql(sql, kept.text);
+  return findLegacyBackupStatements(kept.text, part.database, part.kind === 'table' ? part.table : null).map(
     line =>
-      `This backup has it only in ${BACKUP_OBJECTS.definitions}, so it did not come back with ${restoreScopeName(part)}: ${line}`,
+      `This backup has it only in ${BACKUP_FILE_NAMES.definitions}, so it did not come back with ${restoreScopeName(part)}: ${line}`,
   );
 }
 
@@ -115,7 +117,7 @@ async function definitionsToRestore(
   if (part.kind === 'all')
     return definitionsOfCluster(definitions, name => scopeHasDatabase(part, name) && !failed.includes(name));
   // Data that is restored as a copy under another name gets only its table settings, and no grants or views.
-  if (plans.some(restoresAsCopy))
+  if (plans.some(restoresUnderDifferentName))
     return { ...NO_DEFINITIONS, tables: plans.flatMap(plan => restoredTableSettings(kept, plan)) };
   if (part.kind === 'database') return definitionsOfDatabase(definitions, part.database);
   return definitionsOfTable(definitions, part, (await readExistingTables(run.connected.sql)).get(part.database) ?? []);

@@ -6,11 +6,16 @@ import type { ProgressCallback } from '../../run/contract.ts';
 import type { RunInput } from '../../run/prepare-run.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import { BackupOrRestoreRun, type BackupRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
-import { checkBeforeRestore, markDamaged, otherBackupHint } from './check-backups.ts';
+import {
+  BackupOrRestoreRun,
+  type BackupRunTestOverrides,
+  prepareBackupOrRestoreOptions,
+  utcMinuteText,
+} from './bucket-run.ts';
+import { checkBackupFilesBeforeRestore, markBackupDamaged, suggestAlternativeBackup } from './check-backups.ts';
 import { chooseBackup } from './choose-backup.ts';
-import { refusedChangeText } from './definitions/send-changes.ts';
-import { suspendedExpiryNotes } from './definitions/table-settings.ts';
+import { rejectedSqlChangeMessage } from './definitions/send-changes.ts';
+import { reenablePartitionExpiryHints } from './definitions/table-settings.ts';
 import { fetchMetadata } from './fe-metadata.ts';
 import { isRestoreVerified, recordTestRestore } from './prove-backup.ts';
 import {
@@ -20,26 +25,26 @@ import {
   restoredTableSettings,
   type SavedDefinitions,
 } from './restore-definitions.ts';
-import { BACKUP_OBJECTS, type Backup, backupStartTime, coversDatabases } from './starrocks/manifest.ts';
+import { BACKUP_FILE_NAMES, type Backup, backupStartTime, selectionIncludesDatabases } from './starrocks/manifest.ts';
 import {
   finishRestore,
-  lostRowProblems,
+  missingRowsProblems,
   type RestoredTables,
   readExistingTables,
   restoreDatabase,
 } from './starrocks/restore-database.ts';
-import { findEarlierRestore, RESTORE_INTERRUPTED } from './starrocks/restore-job.ts';
+import { findEarlierRestore, RESTORE_INTERRUPTED_PROBLEM } from './starrocks/restore-job.ts';
 import {
+  originalNameOfRestoredCopy,
   parseRestoreScope,
-  planRestore,
-  plansUnderOriginalNames,
+  planRestoreToOriginalNames,
   type RestorePlan,
   type RestoreScope,
   recycleBinAdvice,
+  resolveRestoreNameConflicts,
   restoreScopeName,
-  restoresAsCopy,
+  restoresUnderDifferentName,
   scopeHasDatabase,
-  tableWithRestoredCopy,
 } from './starrocks/restore-plan.ts';
 import type { RowCounts } from './starrocks/row-counts.ts';
 import { swapRestoredTable } from './swap-table.ts';
@@ -68,20 +73,20 @@ export async function restore(
   onProgress: ProgressCallback,
   signal: AbortSignal,
 ): Promise<RunReport> {
-  return runRestore(await prepareWholeClusterRun('A restore', input, env, onProgress, signal), wanted);
+  return runRestore(await prepareBackupOrRestoreOptions('A restore', input, env, onProgress, signal), wanted);
 }
 
 /** Runs a restore with prepared options, and returns its report. */
 export function runRestore(
   options: RunOptions,
   wanted: RestoreRequest,
-  means?: BackupRunOverrides,
+  means?: BackupRunTestOverrides,
 ): Promise<RunReport> {
   const run = new BackupOrRestoreRun(options, means);
   const { task, what, from } = wanted;
   if (task === 'swap') return run.report(swapRestoredTable(run, what), RUN_INTERRUPTED);
   if (task === 'metadata') return run.report(fetchMetadata(run, from), RUN_INTERRUPTED);
-  return run.report(restoreFromBackup(run, wanted), RESTORE_INTERRUPTED);
+  return run.report(restoreFromBackup(run, wanted), RESTORE_INTERRUPTED_PROBLEM);
 }
 
 const RUN_INTERRUPTED = { code: 'E_CANCELLED', message: 'The run was interrupted.', hint: 'Run it again.' } as const;
@@ -94,7 +99,7 @@ async function restoreFromBackup(run: BackupOrRestoreRun, { what, from }: Restor
   const kept = await readSavedDefinitions(run, backup);
   const steps = await planRestoreSteps(run, part, backup, kept);
   const plans = steps.map(({ plan }) => plan);
-  await checkBeforeRestore(run, backup, plans);
+  await checkBackupFilesBeforeRestore(run, backup, plans);
   run.plan([
     ...steps.map(({ plan, isBegun }) => ({
       title: `${isBegun ? 'finish the restore of' : 'restore'} ${restoreName(plan)}`,
@@ -119,7 +124,7 @@ async function restoreFromBackup(run: BackupOrRestoreRun, { what, from }: Restor
  * rebuilt, a scheduled run may have backed up the new, still empty cluster.
  */
 const mayHave = ({ chosen, databases }: Backup, database: string): boolean =>
-  coversDatabases(chosen, [database]) && Object.keys(databases).length > 0;
+  selectionIncludesDatabases(chosen, [database]) && Object.keys(databases).length > 0;
 
 async function restoreAll(
   run: BackupOrRestoreRun,
@@ -170,7 +175,7 @@ function restoreName({ from, to, tables, isWhole }: RestorePlan): string {
 }
 
 function definitionsStepTitle(part: RestoreScope, plans: readonly RestorePlan[]): string {
-  if (plans.some(restoresAsCopy)) return 'restore replicas and colocation, and no grants';
+  if (plans.some(restoresUnderDifferentName)) return 'restore replicas and colocation, and no grants';
   return `restore ${{ all: 'users, grants, views', database: 'grants, views', table: 'grants' }[part.kind]} and settings`;
 }
 
@@ -216,7 +221,7 @@ async function planRestoreSteps(
   const others = wanted.filter(plan => !begun.some(({ from }) => from === plan.from));
   // Finish the restores of earlier runs first. Their tables may still have partition expiry switched on, so StarRocks
   // may be deleting their old partitions.
-  const plans = [...begun, ...planRestore(part, others, present)];
+  const plans = [...begun, ...resolveRestoreNameConflicts(part, others, present)];
   return plans.map(plan => ({ plan, counts: countsOf(plan), isBegun: begun.includes(plan) }));
 }
 
@@ -233,10 +238,10 @@ async function requestedRestores(
   const lacking = databasesWithoutSnapshot(backup, kept);
   const onlyDefined = kept.definitions.databases.filter(name => !lacking.includes(name));
   try {
-    return plansUnderOriginalNames(part, backup, onlyDefined);
+    return planRestoreToOriginalNames(part, backup, onlyDefined);
   } catch (error) {
     if (!(error instanceof DeployError) || part.kind === 'all') throw error;
-    const hint = await otherBackupHint(run, backup, restoreScopeName(part));
+    const hint = await suggestAlternativeBackup(run, backup, restoreScopeName(part));
     throw hint.includes('--from') ? new DeployError({ ...error.problem, hint }) : error;
   }
 }
@@ -245,7 +250,7 @@ async function requestedRestores(
  * Reads the row counts of a backup. Does not fail if the bucket has lost them, because the data can still be restored.
  */
 async function readCounts(run: BackupOrRestoreRun, { name }: Backup): Promise<ReadonlyMap<string, RowCounts>> {
-  const text = await run.connected.bucket.find(`${name}/${BACKUP_OBJECTS.rows}`);
+  const text = await run.connected.bucket.find(`${name}/${BACKUP_FILE_NAMES.rows}`);
   try {
     return new Map(Object.entries(JSON.parse(text ?? '')));
   } catch {
@@ -289,9 +294,9 @@ async function restoreData(
   } catch (error) {
     if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
     const { backup } = origin;
-    await markDamaged(run, backup.name, `StarRocks missed a file of ${plan.from} in a restore`);
+    await markBackupDamaged(run, backup.name, `StarRocks missed a file of ${plan.from} in a restore`);
     const what = plan.tables.length === 1 ? `${plan.from}.${plan.tables[0]?.from}` : plan.from;
-    run.problems.push({ ...error.problem, hint: await otherBackupHint(run, backup, what) });
+    run.problems.push({ ...error.problem, hint: await suggestAlternativeBackup(run, backup, what) });
   }
   return restored;
 }
@@ -302,12 +307,12 @@ function reportExpiry(
   { kept }: RestoreSource,
   { held, notHeld }: RestoredTables,
 ): void {
-  run.undone.push(...notHeld.map(refusedChangeText));
+  run.undone.push(...notHeld.map(rejectedSqlChangeMessage));
   // Also read the partition expiry settings from the backup. An earlier run may have switched them off on the restored
   // table, and then only the backup has the original values.
   const saved = new Map(restoredTableSettings(kept, plan).map(({ table, expiry }) => [table, expiry]));
   for (const [table, expiry] of held)
-    run.notes.push(...suspendedExpiryNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
+    run.notes.push(...reenablePartitionExpiryHints({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
 }
 
 /**
@@ -315,7 +320,8 @@ function reportExpiry(
  * rows. These times can be far apart, because a backup that was resumed a day later may have taken a new snapshot.
  */
 function reportOffsets(run: BackupOrRestoreRun, { plan }: RestoreStep, { backup, kept }: RestoreSource): void {
-  if (restoresAsCopy(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
+  if (restoresUnderDifferentName(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from))
+    return;
   const [read, copied] = [backupStartTime(backup).toISOString(), plan.as_of].map(utcMinuteText);
   run.notes.push(`The offsets of the routine loads of ${plan.from} are as of ${read}, and its rows as of ${copied}.`);
 }
@@ -326,17 +332,17 @@ async function reportRows(
   { backup }: RestoreSource,
   restored: RestoredTables,
 ): Promise<void> {
-  const lost = lostRowProblems(table => `${plan.to}.${table}`, restored);
+  const lost = missingRowsProblems(table => `${plan.to}.${table}`, restored);
   // Offer to replace the original table with its restored copy only if the copy has all its rows.
-  run.beside = lost.length === 0 ? tableWithRestoredCopy(plan) : null;
+  run.beside = lost.length === 0 ? originalNameOfRestoredCopy(plan) : null;
   if (run.beside !== null) run.notes.push(`To swap it in: npm run restore -- ${run.beside} --swap`);
   const [first] = plan.tables.filter(({ to }) => restored.tables.get(to)?.lost.length !== 0);
   if (first === undefined) return;
   const what = `${plan.from}.${first.from}`;
   // Mark the backup as damaged, unless an earlier run began this restore: rows may then be missing only because a
   // partition was dropped since that run.
-  if (!isBegun) await markDamaged(run, backup.name, `${what} came back without all its rows`);
-  const hint = isBegun ? EXPIRED_SINCE_HINT : await otherBackupHint(run, backup, what);
+  if (!isBegun) await markBackupDamaged(run, backup.name, `${what} came back without all its rows`);
+  const hint = isBegun ? EXPIRED_SINCE_HINT : await suggestAlternativeBackup(run, backup, what);
   run.problems.push(...lost.map(one => ({ ...one, hint })));
 }
 

@@ -6,15 +6,15 @@ import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { checkBackupFiles } from './check-backups.ts';
 import {
   type Backup,
-  backupFlaw,
   backupStartTime,
-  coversDatabases,
+  describeBackupDefect,
   goodBackups,
+  selectionIncludesDatabases,
   snapshotNamesOf,
 } from './starrocks/manifest.ts';
-import { markForeignBackups } from './starrocks/own-backups.ts';
+import { markBackupsOfOtherClusters } from './starrocks/own-backups.ts';
 import { snapshotStartTime } from './starrocks/snapshot-job.ts';
-import { resumableFiles } from './starrocks/unfinished-backup.ts';
+import { filesOfResumableBackups } from './starrocks/unfinished-backup.ts';
 
 /**
  * Ends a backup run: checks the files of the backups to keep, deletes the other backups and the files of failed runs,
@@ -27,12 +27,12 @@ export async function checkAndPruneBackups(run: BackupOrRestoreRun): Promise<voi
   const flawed: string[] = [];
   // Check the newest backup first: if it turns out to be damaged, an older one must be kept in its place.
   for (const [at, one] of all.entries()) {
-    if (run.checked.has(one.name) || surplusBackups(all, keep).includes(one)) continue;
+    if (run.checked.has(one.name) || backupsBeyondRetention(all, keep).includes(one)) continue;
     const now = await checkBackupFiles(run, one);
     all[at] = now;
     const isTold = now.damaged !== undefined && now.damaged.why !== one.damaged?.why;
-    if (backupFlaw(now) !== null && !isTold)
-      flawed.push(`The backup ${now.name} does not count. It ${backupFlaw(now)}.`);
+    if (describeBackupDefect(now) !== null && !isTold)
+      flawed.push(`The backup ${now.name} does not count. It ${describeBackupDefect(now)}.`);
   }
   run.advice.push(...flawed);
   // Delete no old backup if this run found a damaged one. Marking it as damaged in the bucket may have failed, and it
@@ -48,12 +48,12 @@ async function deleteOldBackups(run: BackupOrRestoreRun, keep: number): Promise<
   const { bucket, sql } = run.connected;
   run.doing('deleting old backups');
   try {
-    if (surplusBackups(await run.backups(), keep).length > 0) {
+    if (backupsBeyondRetention(await run.backups(), keep).length > 0) {
       await run.underLock(async () => {
         // Delete nothing while a backup or restore job runs: another run may be restoring one of the old backups, or
         // resuming one of their snapshots.
         if ((await countRunningBackups(sql)).size > 0) throw new DeployError(BUSY);
-        const old = surplusBackups(await run.backups(), keep);
+        const old = backupsBeyondRetention(await run.backups(), keep);
         for (const one of old) await bucket.retire(one);
         run.advice.push(`${plural(old.length, 'old backup was', 'old backups were')} deleted.`);
       });
@@ -77,12 +77,12 @@ const BUSY = {
  * of a table. The newest backup that passed a test restore is never returned.
  * @param all all backups, the newest first
  */
-export function surplusBackups(all: readonly Backup[], keep: number): Backup[] {
+export function backupsBeyondRetention(all: readonly Backup[], keep: number): Backup[] {
   const own = all.filter(one => one.foreign !== true);
   const proven = own.find(one => one.proven && one.damaged === undefined);
   const replacing = (old: Backup): Backup[] =>
     goodBackups(own.slice(0, own.indexOf(old))).filter(
-      ({ databases, chosen }) => Object.keys(databases).length > 0 && coversDatabases(chosen, old.chosen),
+      ({ databases, chosen }) => Object.keys(databases).length > 0 && selectionIncludesDatabases(chosen, old.chosen),
     );
   return own.filter(one => one !== proven && replacing(one).length >= keep);
 }
@@ -128,10 +128,10 @@ async function findFailedRunFiles(
   const { bucket, sql } = run.connected;
   const [all, { unfinished: begun }] = [await bucket.snapshots(), await bucket.contents()];
   const running = (await sql.query('SHOW BACKUP')).filter(isJobRunning).map(job => job['SnapshotName']);
-  const noted = await resumableFiles(bucket, now);
+  const noted = await filesOfResumableBackups(bucket, now);
   const { backups, unreadable, unfinished } = await bucket.contents();
   const needed = new Set([...running, ...noted.snapshots, ...backups.flatMap(snapshotNamesOf)]);
-  const isShared = markForeignBackups(backups, run.identity).some(({ foreign }) => foreign);
+  const isShared = markBackupsOfOtherClusters(backups, run.identity).some(({ foreign }) => foreign);
   const isOver = (since: Date | null) =>
     since !== null && (!isShared || now.getTime() - since.getTime() > SHARED_BUCKET_GRACE_MS);
   const snapshots = all.filter(name => !needed.has(name) && isOver(snapshotStartTime(name)));

@@ -2,15 +2,15 @@ import { plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError } from '../../base/error.ts';
 import { sqlName } from '../../remote/starrocks/quoting.ts';
 import { SHOW_PROC_DBS, showTablesStatement } from '../../remote/starrocks/replicas.ts';
-import { SqlFailure, starrocksMessageClause } from '../../remote/starrocks/sql-failure.ts';
+import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
 import type { BackupOrRestoreRun } from './bucket-run.ts';
 import { readAccounts } from './definitions/accounts.ts';
 import { grantStatement, isGrantOnTable } from './definitions/grants.ts';
-import { refusedChangeText, sendChanges } from './definitions/send-changes.ts';
+import { executeSqlChanges, rejectedSqlChangeMessage } from './definitions/send-changes.ts';
 import {
   type PartitionExpiry,
   readTableSettings,
-  suspendedExpiryNotes,
+  reenablePartitionExpiryHints,
   type TableSettings,
   tableSettingChanges,
 } from './definitions/table-settings.ts';
@@ -40,10 +40,10 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
     const { grants, expiry, undone } = await run
       .underLock(() => exchangeTables(sql, table, restored))
       .catch(error => {
-        throw error instanceof SqlFailure ? notSwappedError(what, starrocksMessageClause(error.message)) : error;
+        throw error instanceof SqlFailure ? notSwappedError(what, bareStarRocksErrorText(error.message)) : error;
       });
     run.undone.push(...undone);
-    run.notes.push(...suspendedExpiryNotes({ database, table: name }, expiry));
+    run.notes.push(...reenablePartitionExpiryHints({ database, table: name }, expiry));
     run.notes.push(`${database}.${kept} has the old rows. Drop it when you no longer need them.`);
     return `${plural(grants, 'grant')} given again`;
   });
@@ -85,7 +85,7 @@ async function exchangeTables(sql: ClusterSql, table: Table, restored: string): 
   const settingsOf = (of: string): Promise<TableSettings> =>
     readTableSettings(sql, { database, table: of, path: `${table.databaseId}/${ids.get(of)}`, materialized: false });
   const [{ colocation, expiry }, now] = [await settingsOf(name), await settingsOf(restored)];
-  const refused = await sendChanges(sql, tableSettingChanges({ ...now, colocation }, now));
+  const refused = await executeSqlChanges(sql, tableSettingChanges({ ...now, colocation }, now));
   const give = async (to: string, statement: string): Promise<void> => {
     // Send the statement without a retry, because a second swap would undo the first. After an error, the answer may
     // only have been lost, so check whether the restored table has the new name.
@@ -97,7 +97,7 @@ async function exchangeTables(sql: ClusterSql, table: Table, restored: string): 
   };
   if (restored !== kept) await give(kept, `ALTER TABLE ${sqlName(database, restored)} RENAME ${sqlName(kept)}`);
   await give(name, `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(kept)}`);
-  return { grants: grants.length, expiry, undone: refused.map(refusedChangeText) };
+  return { grants: grants.length, expiry, undone: refused.map(rejectedSqlChangeMessage) };
 }
 
 async function findTable(sql: ClusterSql, what: string): Promise<Table> {

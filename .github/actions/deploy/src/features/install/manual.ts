@@ -43,7 +43,7 @@ import values from '../../../docs/values.md';
 import index from '../../../README.md';
 import type { ProgramRelease } from './release.ts';
 
-export const MANUAL_INDEX = '.github/actions/deploy/README.md';
+export const MANUAL_INDEX_PATH = '.github/actions/deploy/README.md';
 export const MANUAL_FOLDER = '.github/actions/deploy/docs';
 
 const PAGES: Readonly<Record<string, string>> = {
@@ -92,7 +92,7 @@ const PAGES: Readonly<Record<string, string>> = {
 
 /** The text of each page of the manual, by its path in the repository. */
 export const MANUAL_PAGES: Readonly<Record<string, string>> = Object.fromEntries([
-  [MANUAL_INDEX, index],
+  [MANUAL_INDEX_PATH, index],
   ...Object.entries(PAGES).map(([name, text]) => [`${MANUAL_FOLDER}/${name}`, text]),
 ]);
 

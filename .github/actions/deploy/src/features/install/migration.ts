@@ -8,9 +8,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { NPM_SCRIPTS } from './owner-files.ts';
 import { PROGRAM_PATH } from './program-files.ts';
 import type { TextsByPath } from './release.ts';
-import type { PackageJson, TemplateFiles } from './template.ts';
+import type { PackageJson, TemplateFileMatcher } from './template.ts';
 
-export interface Migration {
+export interface TemplateMigrationPlan {
   /** The files to delete: those that came from the GitHub template and that the user has not changed. */
   readonly remove: readonly string[];
   readonly write: TextsByPath;
@@ -28,10 +28,10 @@ export interface Migration {
   readonly lost: readonly { readonly by: string; readonly what: string }[];
 }
 
-export interface MigrationInput {
+export interface TemplateMigrationInput {
   /** The text of every file that git tracks in the repository, by path. */
   readonly there: TextsByPath;
-  readonly template: TemplateFiles;
+  readonly template: TemplateFileMatcher;
   /** The starter files that the user may edit afterwards: README.md, editor settings and workflows. */
   readonly wanted: TextsByPath;
   /** Files of the program, which each release replaces. */
@@ -41,7 +41,13 @@ export interface MigrationInput {
 }
 
 /** Plans which files the `migrate` command writes and removes. Everything that the user wrote or changed is kept. */
-export function planMigration({ there, template, wanted, action, deleted }: MigrationInput): Migration {
+export function planTemplateMigration({
+  there,
+  template,
+  wanted,
+  action,
+  deleted,
+}: TemplateMigrationInput): TemplateMigrationPlan {
   const manifest = parseJsonFile(there, 'package.json');
   const scripts = ownerScripts(manifest, template.manifests, NPM_SCRIPTS);
   const workflows = [...there].filter(([path, text]) => isWorkflow(path) && !template.isUnchanged(path, text));
@@ -193,7 +199,7 @@ function migratedManifest({ there, released, commands, uses, hasCode }: PackageJ
   };
 }
 
-export interface CodeDependencies {
+export interface UserCodeDependencies {
   /** The files that the user's code imports, directly or indirectly. */
   readonly files: ReadonlySet<string>;
   readonly package: (name: string) => boolean;
@@ -221,7 +227,7 @@ function findCodeDependencies(
   there: TextsByPath,
   isOwn: (path: string) => boolean,
   commands: readonly string[],
-): CodeDependencies {
+): UserCodeDependencies {
   const { packages } = parseJsonFile(there, 'package-lock.json') as Lock;
   const { imports = {} } = parseJsonFile(there, 'package.json') as {
     readonly imports?: Readonly<Record<string, string>>;

@@ -24,7 +24,7 @@ export const SCHEMA_PATH = `${ACTION}/cluster.schema.json`;
  * Returns the files that this release installs in a repository, apart from the bundled program itself.
  * @param licences the licences of everything in the bundle
  */
-export const bundledRelease = (licences: string): ProgramRelease => ({
+export const bundledReleaseFiles = (licences: string): ProgramRelease => ({
   version: VERSION,
   changelog,
   action: {

@@ -42,7 +42,7 @@ interface UpdateInput {
  * holds this program's sources, and has no schema file beside the bundled program. Checking only for the sources is not
  * enough, because `migrate` keeps source files that the user changed.
  */
-export const isFromTemplate = (folder: string): boolean =>
+export const isUnmigratedTemplateRepository = (folder: string): boolean =>
   existsSync(join(folder, 'compiler/compile.ts')) && !existsSync(join(folder, SCHEMA_PATH));
 
 /**
@@ -54,7 +54,7 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
   const { folder, mayWriteWorkflows } = input;
   const installed = join(folder, PROGRAM_PATH);
   const there = readBytesIfExists(installed);
-  if (there === null || isFromTemplate(folder)) throw noProgram(folder);
+  if (there === null || isUnmigratedTemplateRepository(folder)) throw noProgram(folder);
   const source = input.source || originOf(folder);
   const work = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-'));
   const close = () => rmSync(work, { recursive: true, force: true });
@@ -122,7 +122,7 @@ async function readReleaseFiles(program: string, folder: string): Promise<Progra
 }
 
 /** Runs `review` of the new release. @returns its output, and whether a deploy would be refused */
-export async function reviewWithNewRelease(
+export async function runReviewCommandOfNewRelease(
   program: string,
 ): Promise<{ readonly said: string; readonly refused: boolean }> {
   const { exitCode, stdout, stderr } = await run(program, ['review']);

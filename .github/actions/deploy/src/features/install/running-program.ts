@@ -4,8 +4,8 @@ import { $ } from 'zx/core';
 import { DeployError } from '../../base/error.ts';
 import { gitUrlHost } from '../../remote/github/server.ts';
 import { withMovedPageRedirects } from './manual.ts';
-import { PACKAGE_JSON, withMissingScripts } from './owner-files.ts';
-import { bundledRelease, PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH } from './program-files.ts';
+import { addMissingNpmScripts, PACKAGE_JSON } from './owner-files.ts';
+import { bundledReleaseFiles, PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH } from './program-files.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 import type { ProgramRelease } from './release.ts';
 
@@ -13,9 +13,9 @@ import type { ProgramRelease } from './release.ts';
  * Returns the files that the running release installs.
  * @throws DeployError E_NOT_BUILT
  */
-export function runningRelease(): ProgramRelease {
+export function filesOfRunningRelease(): ProgramRelease {
   const texts = bundledLicences();
-  if (texts !== null) return bundledRelease(texts);
+  if (texts !== null) return bundledReleaseFiles(texts);
   throw new DeployError({
     code: 'E_NOT_BUILT',
     message: 'This program runs from its sources, and only the built one can be copied into a repository.',
@@ -26,9 +26,9 @@ export function runningRelease(): ProgramRelease {
 /**
  * Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT
  */
-export function releaseForUpdate(): ProgramRelease {
-  const release = withMovedPageRedirects(runningRelease(), readBytesIfExists('README.md')?.toString() ?? '');
-  return withMissingScripts(release, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);
+export function releaseFilesForUpdate(): ProgramRelease {
+  const release = withMovedPageRedirects(filesOfRunningRelease(), readBytesIfExists('README.md')?.toString() ?? '');
+  return addMissingNpmScripts(release, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);
 }
 
 /** Returns the real path of the running program's file. npm starts the program through a symbolic link. */
@@ -42,7 +42,7 @@ const NAME = 'starrocks-ha';
  * npm's lock file, and finally at the git remote.
  * @returns null if the origin is unknown, as for a bundle that was copied as a single file
  */
-export async function runningProgramOrigin(): Promise<string | null> {
+export async function detectInstallSource(): Promise<string | null> {
   const program = runningProgramPath();
   if (!program.endsWith(PROGRAM_PATH)) return null;
   const top = program.slice(0, -PROGRAM_PATH.length);

@@ -9,7 +9,7 @@ import released from './released-files.json' with { type: 'json' };
 export type PackageJson = Readonly<Record<string, unknown>>;
 
 /** The first commit of a repository that GitHub created from the template. It holds only the template's files. */
-export interface TemplateCommit {
+export interface InitialTemplateCommit {
   /** The paths of the files that have not changed since the repository's first commit. */
   readonly unchanged: ReadonlySet<string>;
   readonly all: ReadonlySet<string>;
@@ -17,7 +17,7 @@ export interface TemplateCommit {
   readonly manifest: PackageJson;
 }
 
-export interface TemplateFiles {
+export interface TemplateFileMatcher {
   /** Whether a file is exactly as the template shipped it. Line endings are ignored, because git may convert them. */
   readonly isUnchanged: (path: string, text: string) => boolean;
   /** Whether the template ever shipped a file at this path, whatever the file contains today. */
@@ -45,7 +45,7 @@ const chaptersOf = (readme: string): string[] => readme.replaceAll('\r\n', '\n')
  * Returns the functions that distinguish the GitHub template's files from the user's own.
  * @param copied the repository's first commit; null if a person made that commit, and not GitHub from the template
  */
-export function templateFiles(copied: TemplateCommit | null): TemplateFiles {
+export function createTemplateFileMatcher(copied: InitialTemplateCommit | null): TemplateFileMatcher {
   const chapters = new Set([
     ...released.chapters,
     ...chaptersOf(copied?.readme ?? '').map(chapter => digestOf(chapter.trim())),

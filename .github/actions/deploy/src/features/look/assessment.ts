@@ -2,14 +2,14 @@ import { compareReleases, seriesOf } from '#compiler/releases/compare.ts';
 import { RELEASE_SERIES, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import { leaderRow } from '../../planner/world/rows.ts';
-import { type Known, unknown } from '../../planner/world/world.ts';
+import { type KnownOrUnknown, unknownWithReason } from '../../planner/world/world.ts';
 import type { InventoryByAddress, RunningNode } from '../../remote/machine/machine-seen.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { type ClusterMemberRow, type ClusterMembers, hostsByRelease } from '../../report/cluster-members.ts';
 import { machineStates } from '../../report/machine-states.ts';
 import type { MachineState } from '../../report/machine-table.ts';
-import { clusterFindings, type LookFinding, sortFindingsBySeverity } from './findings.ts';
+import { type AssessmentFinding, clusterFindings, sortFindingsBySeverity } from './findings.ts';
 import { machineFindings } from './machine-findings.ts';
 
 /** The result of the `look` command, which inspects a running cluster. It is printed as text or as JSON. */
@@ -18,7 +18,7 @@ export interface ClusterAssessment {
   /** Releases that nodes run, the oldest first. */
   readonly releases: readonly string[];
   readonly machines: readonly MachineState[];
-  readonly findings: readonly LookFinding[];
+  readonly findings: readonly AssessmentFinding[];
   readonly next_release: readonly string[];
   /** Steps that move nodes that run without a container into containers of this program. */
   readonly bring_over: readonly string[];
@@ -75,7 +75,7 @@ interface BlindSpot {
   readonly why: string;
 }
 
-type NamedAnswer = readonly [what: string, answer: Known<unknown>];
+type NamedAnswer = readonly [what: string, answer: KnownOrUnknown<unknown>];
 
 /** Lists everything that could not be read, with one entry for each reason. */
 function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): BlindSpot[] {
@@ -98,16 +98,16 @@ function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): Blind
 
 const processesVisible = ([host, machine]: MachinesEntry): NamedAnswer => [
   host,
-  machine.known && !machine.value.root ? unknown('only root sees them, and sudo asks for a password') : KNOWN,
+  machine.known && !machine.value.root ? unknownWithReason('only root sees them, and sudo asks for a password') : KNOWN,
 ];
 
 type MachinesEntry = readonly [host: string, machine: InventoryByAddress[string]];
 
-const KNOWN: Known<null> = { known: true, value: null };
+const KNOWN: KnownOrUnknown<null> = { known: true, value: null };
 
 /** Groups hosts whose data is unreadable for the same reason into one entry, such as `disks of BEs on 10.0.0.11–13`. */
 const onHosts = (what: string, answers: readonly NamedAnswer[]): NamedAnswer[] =>
-  [...byReason(answers)].map(([why, hosts]) => [`${what} on ${addressRangeText(hosts)}`, unknown(why)]);
+  [...byReason(answers)].map(([why, hosts]) => [`${what} on ${addressRangeText(hosts)}`, unknownWithReason(why)]);
 
 function byReason(all: readonly NamedAnswer[]): Map<string, string[]> {
   const reasons = new Map<string, string[]>();

@@ -1,17 +1,17 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
-import { BE_MEMORY_PERCENT_ALONE, BE_MEMORY_PERCENT_BESIDE_FE } from '#compiler/rules/memory.ts';
+import { BE_MEMORY_PERCENT_WITH_FE, BE_MEMORY_PERCENT_WITHOUT_FE } from '#compiler/rules/memory.ts';
 import type {
-  WrittenBeInstance,
-  WrittenBePorts,
-  WrittenHost,
-  WrittenStorageFolder,
+  BeInstanceYamlInput,
+  BePortsYamlInput,
+  HostYamlInput,
+  StorageFolderYamlInput,
 } from '#compiler/schema/cluster-yaml.ts';
 import type { BackendRow } from '../../planner/world/world.ts';
 import type { RunningNode } from '../../remote/machine/machine-seen.ts';
 import type { SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
-import { type HostImportFacts, pathOnMachine, runningConf } from './entry-source.ts';
-import { importedConf, importedJvmOptions } from './imported-conf.ts';
+import { containerPathToHostPath, type HostImportContext, parseRunningNodeConf } from './entry-source.ts';
+import { confEntriesForClusterYaml, importedJvmOptions } from './imported-conf.ts';
 
 /** Where the compiler puts the data of the first BE, below `deploy_dir`. */
 const DEFAULT_STORAGE = '/data/be/storage';
@@ -20,7 +20,7 @@ const DEFAULT_STORAGE = '/data/be/storage';
  * Returns the cluster.yaml settings that describe the BEs running on a machine.
  * @param deployDir the machine's `deploy_dir`
  */
-export function importedBeSettings(source: HostImportFacts, deployDir: string): Partial<WrittenHost> {
+export function importedBeSettings(source: HostImportContext, deployDir: string): Partial<HostYamlInput> {
   const { machine, note } = source;
   const all = machine.backends
     .toSorted((a, b) => a.heartbeat_port - b.heartbeat_port)
@@ -34,7 +34,7 @@ export function importedBeSettings(source: HostImportFacts, deployDir: string): 
   const further = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };
   if (all.length > 1) return { be: { count: all.length, instances: instances.map(withExplicitPorts) }, ...further };
   const { storage, mem_limit, cpuset, memory_nodes, ports, be_conf } = own;
-  const usual = `${machine.frontend === null ? BE_MEMORY_PERCENT_ALONE : BE_MEMORY_PERCENT_BESIDE_FE}%`;
+  const usual = `${machine.frontend === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE}%`;
   const isUsual = storage?.length === 1 && storage[0]?.path === `${deployDir}${DEFAULT_STORAGE}`;
   const be = {
     ...(storage === undefined || isUsual ? {} : { storage }),
@@ -59,9 +59,9 @@ interface BackendFacts {
   readonly lines: SettingValues | null;
 }
 
-function backendFacts(row: BackendRow, { cluster, seen }: HostImportFacts): BackendFacts {
+function backendFacts(row: BackendRow, { cluster, seen }: HostImportContext): BackendFacts {
   const node = seen?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
-  const conf = runningConf(node);
+  const conf = parseRunningNodeConf(node);
   const lines = conf === null ? null : Object.fromEntries(conf);
   // Only a running BE reports its settings.
   const told = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
@@ -69,9 +69,9 @@ function backendFacts(row: BackendRow, { cluster, seen }: HostImportFacts): Back
 }
 
 const heartbeatPort = (node: RunningNode): number =>
-  Number(runningConf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
+  Number(parseRunningNodeConf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
 
-function instanceEntry(one: BackendFacts, source: HostImportFacts): WrittenBeInstance {
+function instanceEntry(one: BackendFacts, source: HostImportContext): BeInstanceYamlInput {
   const { cluster, note } = source;
   const { row, settings } = one;
   const who = `the BE on ${row.host}`;
@@ -81,7 +81,7 @@ function instanceEntry(one: BackendFacts, source: HostImportFacts): WrittenBeIns
   const all = disks?.known === true ? inConfOrder(disks.value, one) : [];
   const [first, ...more] = all.flatMap(disk => storageEntry(disk, one, note));
   const ports = nonDefaultPorts(one, note);
-  const conf = importedConf('be_conf', one.lines ?? settings ?? {});
+  const conf = confEntriesForClusterYaml('be_conf', one.lines ?? settings ?? {});
   return {
     ...(first === undefined ? {} : { storage: [first, ...more] }),
     ...(settings === null ? {} : { mem_limit: settings['mem_limit'] ?? '90%' }),
@@ -112,17 +112,17 @@ function inConfOrder(disks: readonly StorageDisk[], one: BackendFacts): StorageD
   return disks.toSorted((a, b) => position(a) - position(b) || (a.path < b.path ? -1 : 1));
 }
 
-const DEFAULT_PORTS: WrittenBePorts = Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)]));
+const DEFAULT_PORTS: BePortsYamlInput = Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)]));
 
 /**
  * Writes out all ports of each BE after the first one on a machine, even default ones. Otherwise the compiler would
  * assign new ports to these BEs.
  */
-const withExplicitPorts = (one: WrittenBeInstance, index: number): WrittenBeInstance =>
+const withExplicitPorts = (one: BeInstanceYamlInput, index: number): BeInstanceYamlInput =>
   index === 0 ? one : { ...one, ports: { ...DEFAULT_PORTS, ...one.ports } };
 
 /** Returns the ports that a BE or CN uses. `row` lacks the starlet_port, so the caller passes it as `starlet`. */
-const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): WrittenBePorts => ({
+const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): BePortsYamlInput => ({
   be_port: row.be_port,
   be_http_port: row.http_port,
   heartbeat_service_port: row.heartbeat_port,
@@ -131,7 +131,7 @@ const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}
 });
 
 /** Returns the ports that are not StarRocks' defaults. */
-function nonDefaultPorts({ row, settings }: BackendFacts, note: HostImportFacts['note']): WrittenBePorts {
+function nonDefaultPorts({ row, settings }: BackendFacts, note: HostImportContext['note']): BePortsYamlInput {
   if (row.be_port < 0) note(`the BE on ${row.host} has never answered, so its ports are not known`);
   const ports = runningPorts(row, settings?.['starlet_port']);
   const other = bePortNames.filter(name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name));
@@ -141,8 +141,8 @@ function nonDefaultPorts({ row, settings }: BackendFacts, note: HostImportFacts[
 function storageEntry(
   { path, medium }: StorageDisk,
   one: BackendFacts,
-  note: HostImportFacts['note'],
-): WrittenStorageFolder[] {
+  note: HostImportContext['note'],
+): StorageFolderYamlInput[] {
   const { row, node } = one;
   if (node === undefined) {
     note(
@@ -150,7 +150,7 @@ function storageEntry(
     );
     return [];
   }
-  const there = pathOnMachine(path, node.container);
+  const there = containerPathToHostPath(path, node.container);
   if (there === null) {
     note(`the folder ${path} of the BE on ${row.host} lies inside its container, and is lost with it`);
     return [];
@@ -162,7 +162,7 @@ function storageEntry(
 }
 
 /** Returns the cluster.yaml settings that describe a machine's CN. cluster.yaml allows only one CN on each machine. */
-export function importedCnSettings({ machine, seen, note }: HostImportFacts): Partial<WrittenHost> {
+export function importedCnSettings({ machine, seen, note }: HostImportContext): Partial<HostYamlInput> {
   const [row, ...others] = machine.compute_nodes;
   if (row === undefined) return {};
   for (const { heartbeat_port } of others)
@@ -170,7 +170,7 @@ export function importedCnSettings({ machine, seen, note }: HostImportFacts): Pa
       `the CN ${hostPort(machine.address, heartbeat_port)} has no place in cluster.yaml: a machine has one compute node`,
     );
   const node = seen?.nodes.find(({ kind }) => kind === 'cn');
-  const conf = runningConf(node);
+  const conf = parseRunningNodeConf(node);
   if (conf === null) note(`the memory limit and the cache of the CN on ${machine.address} are not known`);
   const is = runningPorts(row, conf?.get('starlet_port'));
   // If the machine also has a BE, write out even the CN's default ports. Otherwise the compiler would assign new ones.

@@ -1,12 +1,12 @@
-import { isIpv6, isNameAddress } from '#compiler/contract/address.ts';
+import { isHostNameRatherThanIp, isIpv6 } from '#compiler/contract/address.ts';
 import { capitalize } from '#compiler/diagnostics/wording.ts';
-import { type FoundCluster, type ImportSuccess, writeClusterYaml } from '#compiler/import/write.ts';
+import { type ImportedCluster, type ImportSuccess, writeClusterYaml } from '#compiler/import/write.ts';
 import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
 import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import { addressKind, isMachineAddress } from '#compiler/rules/addresses.ts';
 import { holdsSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
 import { hasOnlySafeCharacters } from '#compiler/rules/value-characters.ts';
-import type { WrittenDefaults, WrittenHost, WrittenSharedData } from '#compiler/schema/cluster-yaml.ts';
+import type { DefaultsYamlInput, HostYamlInput, SharedDataYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import { DeployError } from '../../base/error.ts';
 import { leaderRow, renameHostSql } from '../../planner/world/rows.ts';
 import type { FrontendRow } from '../../planner/world/world.ts';
@@ -117,8 +117,8 @@ function refuseMixedAddresses(
       'Some nodes are registered under IPv4 addresses and some under IPv6 addresses, and cluster.yaml takes one of the two.',
       'Keep deploying it as before. `look` works all the same.',
     );
-  const byName = isNameAddress(frontends[0]?.host ?? '');
-  const others = hosts.filter(host => isNameAddress(host) !== byName);
+  const byName = isHostNameRatherThanIp(frontends[0]?.host ?? '');
+  const others = hosts.filter(host => isHostNameRatherThanIp(host) !== byName);
   const [first] = others;
   if (first === undefined) return;
   const [is, wanted] = byName ? ['addresses', 'NAME'] : ['host names', 'ADDRESS'];
@@ -157,7 +157,7 @@ function replicasOf({ fe_settings }: ClusterSurvey): number | undefined {
 }
 
 /** Returns the FE ports. cluster.yaml has one set of them for all FEs. */
-function portsOfFes({ frontends }: ClusterSurvey): FoundCluster['fe_ports'] {
+function portsOfFes({ frontends }: ClusterSurvey): ImportedCluster['fe_ports'] {
   const row = leaderRow(frontends) ?? frontends[0];
   const is: Readonly<Record<FePortName, number>> = {
     http_port: Number(row?.raw['HttpPort']),
@@ -168,7 +168,7 @@ function portsOfFes({ frontends }: ClusterSurvey): FoundCluster['fe_ports'] {
   return Object.fromEntries(fePortNames.filter(name => is[name] > 0).map(name => [name, is[name]]));
 }
 
-const sshDefaults = ({ user, port }: SshUserAndPort): Pick<WrittenDefaults, 'ssh'> => {
+const sshDefaults = ({ user, port }: SshUserAndPort): Pick<DefaultsYamlInput, 'ssh'> => {
   const ssh = { ...(user === 'root' ? {} : { user, sudo: true }), ...(port === 22 ? {} : { port }) };
   return Object.keys(ssh).length === 0 ? {} : { ssh };
 };
@@ -233,7 +233,7 @@ function noteUnseen({ fe_settings, be_settings }: ClusterSurvey, machines: Inven
 const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.test(value) || holdsSecret(name, value);
 
 /** Returns the `shared_data` section of cluster.yaml, made from the storage volume; null if BEs hold the data. */
-function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void): WrittenSharedData | null {
+function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void): SharedDataYamlInput | null {
   if (volume?.known !== true || volume.value === null) return null;
   const { location, properties } = volume.value;
   // Drop unset and disabled properties, which StarRocks lists too.
@@ -250,6 +250,6 @@ function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void
 }
 
 /** Adapts a `hosts` entry to a shared-data cluster, by omitting what is the default there: one CN and no BE. */
-function asSharedDataHost({ be: _, cn = 'none', ...entry }: WrittenHost): WrittenHost {
+function asSharedDataHost({ be: _, cn = 'none', ...entry }: HostYamlInput): HostYamlInput {
   return cn === true ? entry : { ...entry, cn };
 }

@@ -5,7 +5,7 @@ import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import type { MachineMembers } from '../../report/cluster-members.ts';
 
 /** The facts about one machine from which its entry under `hosts` in cluster.yaml is made. */
-export interface HostImportFacts {
+export interface HostImportContext {
   readonly machine: MachineMembers;
   readonly cluster: ClusterSurvey;
   /** The facts that were read from the machine over SSH; null if it was not inspected. */
@@ -19,9 +19,9 @@ export interface HostImportFacts {
  * Translates a path inside a container into the path on the host machine; null if no mount covers it. Without a
  * container, the path is returned as it is.
  */
-export const pathOnMachine = (path: string, container: InventoryContainer | null): string | null =>
+export const containerPathToHostPath = (path: string, container: InventoryContainer | null): string | null =>
   container === null ? path : hostPathOf(path, container.mounts);
 
 /** Returns the settings in a running node's conf file, with variables expanded; null if the file could not be read. */
-export const runningConf = (node: RunningNode | undefined): ReadonlyMap<string, string> | null =>
+export const parseRunningNodeConf = (node: RunningNode | undefined): ReadonlyMap<string, string> | null =>
   node?.conf == null ? null : parseHandWrittenConf(node.kind, node.conf, { ...node.env, STARROCKS_HOME: node.home });

@@ -2,7 +2,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import { isAtLeast, releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
-import { parseShownBytes } from '../../planner/world/gates.ts';
+import { parseStarRocksByteSize } from '../../planner/world/gates.ts';
 import { memberEndpoint } from '../../planner/world/rows.ts';
 import { STATISTICS_DATABASE } from '../../remote/starrocks/replicas.ts';
 import type { ClusterSurvey, SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
@@ -10,7 +10,7 @@ import { addressRangeText } from '../../report/addresses.ts';
 import { type ClusterMembers, hostsByRelease, memberState } from '../../report/cluster-members.ts';
 
 /** A fault or a risk that `look` has found. */
-export interface LookFinding {
+export interface AssessmentFinding {
   /** The severity. `bad` means that something does not work now, and `warning` marks a risk. */
   readonly level: 'bad' | 'warning';
   /** A stable identifier of the finding, for programs. */
@@ -20,26 +20,26 @@ export interface LookFinding {
   readonly todo: string;
 }
 
-export const failureFinding = (code: string, text: string, todo = ''): LookFinding => ({
+export const failureFinding = (code: string, text: string, todo = ''): AssessmentFinding => ({
   level: 'bad',
   code,
   text,
   todo,
 });
-export const warningFinding = (code: string, text: string, todo = ''): LookFinding => ({
+export const warningFinding = (code: string, text: string, todo = ''): AssessmentFinding => ({
   level: 'warning',
   code,
   text,
   todo,
 });
 
-export const sortFindingsBySeverity = (all: readonly LookFinding[]): LookFinding[] => [
+export const sortFindingsBySeverity = (all: readonly AssessmentFinding[]): AssessmentFinding[] => [
   ...all.filter(({ level }) => level === 'bad'),
   ...all.filter(({ level }) => level === 'warning'),
 ];
 
 /** Returns the faults and risks that can be found by querying StarRocks, without inspecting the machines. */
-export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): LookFinding[] =>
+export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): AssessmentFinding[] =>
   sortFindingsBySeverity([
     ...nodeFindings(seen),
     ...quorumFindings(seen),
@@ -51,7 +51,7 @@ export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): LookFindi
     ...loginFindings(seen),
   ]);
 
-function nodeFindings(seen: ClusterMembers): LookFinding[] {
+function nodeFindings(seen: ClusterMembers): AssessmentFinding[] {
   const { led, frontends, backends, compute_nodes } = seen;
   const leaderless = led
     ? []
@@ -93,7 +93,7 @@ function nodeFindings(seen: ClusterMembers): LookFinding[] {
   ];
 }
 
-function quorumFindings({ frontends }: ClusterSurvey): LookFinding[] {
+function quorumFindings({ frontends }: ClusterSurvey): AssessmentFinding[] {
   const voters = frontends.filter(({ role }) => role !== 'OBSERVER').length;
   if (voters >= 3 && voters % 2 === 1) return [];
   const text =
@@ -103,7 +103,7 @@ function quorumFindings({ frontends }: ClusterSurvey): LookFinding[] {
   return [warningFinding('fe-count', text, 'Run three or five follower FEs: add one, or make one an observer.')];
 }
 
-function tabletFindings({ tablets: seen }: ClusterSurvey): LookFinding[] {
+function tabletFindings({ tablets: seen }: ClusterSurvey): AssessmentFinding[] {
   if (!seen.known || seen.value.unhealthy === 0) return [];
   const { unhealthy, total, own_unhealthy } = seen.value;
   const count = `${unhealthy} of ${plural(total, 'tablet')} ${unhealthy === 1 ? 'is' : 'are'} unhealthy`;
@@ -121,19 +121,19 @@ function tabletFindings({ tablets: seen }: ClusterSurvey): LookFinding[] {
 function refusesLoads({ used_percent, free }: StorageDisk, fe: SettingValues): boolean {
   const percent = Number(fe['storage_usage_hard_limit_percent'] ?? 95);
   const reserve = Number(fe['storage_usage_hard_limit_reserve_bytes'] ?? 100 * 1024 ** 3);
-  return used_percent >= percent && (parseShownBytes(free) ?? Number.POSITIVE_INFINITY) <= reserve;
+  return used_percent >= percent && (parseStarRocksByteSize(free) ?? Number.POSITIVE_INFINITY) <= reserve;
 }
 
-function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): LookFinding[] {
+function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): AssessmentFinding[] {
   const fe = Object.values(fe_settings).find(one => one.known);
   const settings = fe?.known === true ? fe.value : {};
-  return backends.flatMap(({ id, host, version }): LookFinding[] => {
+  return backends.flatMap(({ id, host, version }): AssessmentFinding[] => {
     const answer = seen[id];
     if (answer?.known !== true) return [];
     // Warn at 90 % instead of 80 % from StarRocks 4.0 on. Its cache for external tables fills a disk up to 90 % by
     // design, and shrinks when tablets need room.
     const fills = isAtLeast(releaseWithoutBuild(version ?? ''), '4.0.0') ? 90 : 80;
-    return answer.value.flatMap((disk): LookFinding[] => {
+    return answer.value.flatMap((disk): AssessmentFinding[] => {
       const name = `${disk.path} of the BE on ${host}`;
       if (disk.state !== 'ONLINE')
         return [
@@ -153,7 +153,7 @@ function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): Lo
 
 const tableNames = (names: readonly string[]): string => abbreviateList(names, 5);
 
-function replicaFindings({ thin_tables, backends }: ClusterSurvey): LookFinding[] {
+function replicaFindings({ thin_tables, backends }: ClusterSurvey): AssessmentFinding[] {
   if (!thin_tables.known) return [];
   const { one_replica: one, two_replicas: two, cut } = thin_tables.value;
   const count = (tables: readonly string[]) => `${cut ? 'More than ' : ''}${plural(tables.length, 'table')}`;
@@ -182,7 +182,7 @@ function replicaFindings({ thin_tables, backends }: ClusterSurvey): LookFinding[
   ];
 }
 
-function releaseFindings(seen: ClusterSurvey): LookFinding[] {
+function releaseFindings(seen: ClusterSurvey): AssessmentFinding[] {
   const found = hostsByRelease(seen);
   const mixed = [...found].map(([release, hosts]) => `${release} on ${addressRangeText(hosts)}`);
   return [
@@ -210,7 +210,7 @@ function releaseFindings(seen: ClusterSurvey): LookFinding[] {
   ];
 }
 
-function settingFindings({ frontends, backends, fe_settings, be_settings }: ClusterSurvey): LookFinding[] {
+function settingFindings({ frontends, backends, fe_settings, be_settings }: ClusterSurvey): AssessmentFinding[] {
   const fes = new Map(
     Object.entries(fe_settings).flatMap(([host, answer]) => (answer.known ? [[host, answer.value] as const] : [])),
   );
@@ -245,7 +245,7 @@ function differencesWithinRelease(
   );
 }
 
-const loginFindings = ({ open, user }: ClusterSurvey): LookFinding[] =>
+const loginFindings = ({ open, user }: ClusterSurvey): AssessmentFinding[] =>
   open
     ? [
         warningFinding(

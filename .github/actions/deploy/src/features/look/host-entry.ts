@@ -1,15 +1,15 @@
 import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
 import { containerConfFolder, isAllowedFileMount } from '#compiler/rules/container-files.ts';
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
-import type { WrittenHost } from '#compiler/schema/cluster-yaml.ts';
+import type { HostYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import type { InventoryContainer } from '../../remote/machine/machine-seen.ts';
 import { importedBeSettings, importedCnSettings } from './be-entry.ts';
-import type { HostImportFacts } from './entry-source.ts';
+import type { HostImportContext } from './entry-source.ts';
 import { DEFAULT_DEPLOY_DIR, importedFeSettings } from './fe-entry.ts';
 
 /** Returns the `hosts` entry of cluster.yaml for a running machine, with everything that differs from the defaults. */
-export function importedHostEntry(source: HostImportFacts): WrittenHost {
+export function importedHostEntry(source: HostImportContext): HostYamlInput {
   const { machine, seen, note } = source;
   const [location, ...others] = [...new Set(machine.backends.map(row => row.location))];
   if (others.length > 0) note(`the BEs of ${machine.address} have different locations, and a machine has one`);
@@ -38,7 +38,7 @@ export function importedHostEntry(source: HostImportFacts): WrittenHost {
 /**
  * Returns `run_as` if the machine's nodes run as a user other than root. They must keep that user, who owns their data.
  */
-function runAsEntry({ machine, seen, note }: HostImportFacts): Partial<WrittenHost> {
+function runAsEntry({ machine, seen, note }: HostImportContext): Partial<HostYamlInput> {
   const [user, ...others] = new Set((seen?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
   if (others.length > 0) note(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
   // Set `run_as` only if the machine was inspected as root. With `run_as`, the container that a deploy creates must
@@ -53,7 +53,7 @@ const LIMITS = schema.definitions.ulimits.properties;
  * Returns `ulimits` for those limits of the running nodes that are below the defaults of cluster.yaml. The lower values
  * are kept, because Docker may be unable to raise them on this machine.
  */
-function ulimitsEntry({ seen }: HostImportFacts): Partial<WrittenHost> {
+function ulimitsEntry({ seen }: HostImportContext): Partial<HostYamlInput> {
   const lower = (['nofile', 'nproc'] as const).flatMap(name => {
     const { minimum, default: byDefault } = LIMITS[name];
     const least = Math.min(...(seen?.nodes ?? []).map(({ limits }) => Number(limits[name])).filter(Number.isFinite));
@@ -62,7 +62,7 @@ function ulimitsEntry({ seen }: HostImportFacts): Partial<WrittenHost> {
   return lower.length === 0 ? {} : { ulimits: Object.fromEntries(lower) };
 }
 
-function environmentEntry(kind: 'fe' | 'be', { seen }: HostImportFacts): Partial<WrittenHost> {
+function environmentEntry(kind: 'fe' | 'be', { seen }: HostImportContext): Partial<HostYamlInput> {
   const container = seen?.nodes.find(node => node.kind === kind)?.container;
   const set = Object.entries(container?.env ?? {}).filter(
     ([name]) => !isReservedEnvName(name) && !isAppEnvVariable(name),
@@ -76,7 +76,7 @@ const KNOWN_MOUNT = /\/(meta|log|plugins|storage(-\d+)?|(fe|be|cn)\.conf)$|^\/op
 /**
  * Returns `fe_files` or `be_files` for a container's extra mounts, such as certificates, keytabs and other conf files.
  */
-function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostImportFacts): Partial<WrittenHost> {
+function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostImportContext): Partial<HostYamlInput> {
   const node = seen?.nodes.find(one => one.kind === kind);
   const disks = machine.backends.flatMap(({ id }) => {
     const answer = cluster.disks[id];

@@ -1,13 +1,13 @@
 import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
 import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '#compiler/releases/java.ts';
-import { confKeyRefusal } from '#compiler/rules/conf.ts';
+import { whyConfKeyIsForbidden } from '#compiler/rules/conf.ts';
 import { secretProperties } from '#compiler/rules/secret-detection.ts';
 import { isStorageKey } from '#compiler/rules/storage-conf.ts';
 import { extraJvmOptions } from '../../diagnose/hand-made/conf-differences.ts';
 import { heapMib, parseCompiledConf } from '../../planner/world/conf-values.ts';
 import type { RunningNode } from '../../remote/machine/machine-seen.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
-import { runningConf } from './entry-source.ts';
+import { parseRunningNodeConf } from './entry-source.ts';
 
 type ConfEntries = Readonly<Record<string, string | number | boolean>>;
 
@@ -16,13 +16,16 @@ type ConfEntries = Readonly<Record<string, string | number | boolean>>;
  * itself.
  * @returns null if no setting is left
  */
-export function importedConf(key: 'fe_conf' | 'be_conf', settings: SettingValues): ConfEntries | null {
+export function confEntriesForClusterYaml(key: 'fe_conf' | 'be_conf', settings: SettingValues): ConfEntries | null {
   const written = parseCompiledConf(key === 'fe_conf' ? renderFeConf({}) : renderBeConf({}), {});
   const lines = Object.entries(settings).filter(([name, value]) => {
     // Skip upper-case names, which are shell variables, and a BE's log settings: in a container it has no log files.
     if (/^[A-Z]/.test(name) || (key === 'be_conf' && name.startsWith('sys_log_'))) return false;
     return (
-      confKeyRefusal(name, key) === undefined && !isStorageKey(name) && value !== '' && written.get(name) !== value
+      whyConfKeyIsForbidden(name, key) === undefined &&
+      !isStorageKey(name) &&
+      value !== '' &&
+      written.get(name) !== value
     );
   });
   return lines.length === 0 ? null : Object.fromEntries(lines.map(([name, value]) => [name, typedValue(value)]));
@@ -50,7 +53,7 @@ export interface ImportedJvmOptions {
  */
 export function importedJvmOptions(node: RunningNode, release: string): ImportedJvmOptions | null {
   const { kind, home } = node;
-  const found = runningConf(node);
+  const found = parseRunningNodeConf(node);
   if (found === null) return null;
   const ours =
     kind === 'fe' ? parseCompiledConf(renderFeConf({}), { STARROCKS_HOME: home }) : new Map<string, string>();

@@ -6,17 +6,17 @@ import type { InventoryByAddress, MachineInventory, RunningNode } from '../../re
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import {
+  type AssessmentFinding,
   differingSettings,
   differingSettingText,
   failureFinding,
-  type LookFinding,
   warningFinding,
 } from './findings.ts';
 
 type ReachedMachines = readonly (readonly [address: string, machine: MachineInventory])[];
 
 /** Returns everything that is wrong or risky on the machines themselves. */
-export function machineFindings(machines: InventoryByAddress): LookFinding[] {
+export function machineFindings(machines: InventoryByAddress): AssessmentFinding[] {
   const reached = Object.entries(machines).flatMap(([address, one]) =>
     one.known ? [[address, one.value] as const] : [],
   );
@@ -28,7 +28,7 @@ export function machineFindings(machines: InventoryByAddress): LookFinding[] {
   ];
 }
 
-const metadataDiskFindings = (reached: ReachedMachines): LookFinding[] =>
+const metadataDiskFindings = (reached: ReachedMachines): AssessmentFinding[] =>
   reached.flatMap(([address, { nodes }]) =>
     nodes.flatMap(({ meta }) => {
       if (meta === null || meta.free >= 2 * MIN_META_FREE_BYTES) return [];
@@ -73,7 +73,7 @@ const KERNEL_CHECKS: readonly (readonly [
   ],
 ];
 
-const kernelFindings = (reached: ReachedMachines): LookFinding[] =>
+const kernelFindings = (reached: ReachedMachines): AssessmentFinding[] =>
   KERNEL_CHECKS.flatMap(([code, is, text, todo]) => {
     const hosts = reached.flatMap(([address, { facts }]) => (is(facts) ? [address] : []));
     return hosts.length === 0 ? [] : [warningFinding(code, `${text} on ${addressRangeText(hosts)}.`, todo)];
@@ -90,7 +90,7 @@ const COMPARED_FACTS = [
   'file_system',
 ];
 
-function differenceFindings(reached: ReachedMachines): LookFinding[] {
+function differenceFindings(reached: ReachedMachines): AssessmentFinding[] {
   const facts = new Map(
     reached.map(([address, machine]) => [
       address,
@@ -132,7 +132,7 @@ const parseJvmOptions = (line: string): SettingValues =>
     }),
   );
 
-function noContainerFindings(reached: ReachedMachines): LookFinding[] {
+function noContainerFindings(reached: ReachedMachines): AssessmentFinding[] {
   const plain = reached.flatMap(([address, { nodes }]) =>
     nodes.filter(({ container }) => container === null).map(node => ({ ...node, address })),
   );

@@ -1,19 +1,25 @@
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { machineTable, nodeCounts } from '../../report/machine-table.ts';
 import { type Note, newNote } from '../../report/note.ts';
-import { noteOnScreen } from '../../report/note-screen.ts';
-import { type ColourMode, styledText, type TextStyle, wrapBehindPrefix, wrapText } from '../../report/terminal-text.ts';
+import { renderNoteForTerminal } from '../../report/note-screen.ts';
+import {
+  type ColourMode,
+  styledText,
+  type TextStyle,
+  wrapText,
+  wrapWithHangingIndent,
+} from '../../report/terminal-text.ts';
 import type { ClusterAssessment } from './assessment.ts';
-import type { LookFinding } from './findings.ts';
+import type { AssessmentFinding } from './findings.ts';
 
 /** Renders the result of `look` for a terminal of 80 columns. */
-export function assessmentPage(assessment: ClusterAssessment, colour: ColourMode): string {
+export function renderClusterAssessment(assessment: ClusterAssessment, colour: ColourMode): string {
   const { findings, next_release, bring_over, unseen } = assessment;
   const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
   const sections = [
     wrapText(headline(assessment), 0),
     machineTable(assessment.machines, paint),
-    findings.flatMap(finding => noteOnScreen(findingNote(finding), colour)),
+    findings.flatMap(finding => renderNoteForTerminal(findingNote(finding), colour)),
     next_release.length === 0 ? [] : [paint('bold', 'Releases'), ...next_release.flatMap(line => wrapText(line, 2))],
     bring_over.length === 0 ? [] : [paint('bold', 'From processes to containers'), ...bring_over.flatMap(numberedStep)],
     unseen.length === 0
@@ -38,7 +44,7 @@ function headline({ asked, releases, machines, findings }: ClusterAssessment): s
   return `StarRocks ${releases.join(' and ')} at ${asked}: ${nodes.join(', ')}; ${state}.`;
 }
 
-const findingNote = ({ level, text, todo }: LookFinding): Note =>
+const findingNote = ({ level, text, todo }: AssessmentFinding): Note =>
   newNote({ severity: level === 'bad' ? 'error' : 'warning', message: text, hint: todo });
 
-const numberedStep = (text: string, index: number): string[] => wrapBehindPrefix(`  ${index + 1}. `, text);
+const numberedStep = (text: string, index: number): string[] => wrapWithHangingIndent(`  ${index + 1}. `, text);

@@ -1,27 +1,27 @@
 import { DeployError, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import type { ClusterRows } from '../../planner/world/world.ts';
+import type { ClusterStatusRows } from '../../planner/world/world.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
-import { secretValue } from '../../remote/repository/secrets.ts';
+import { secretWithoutTrailingNewline } from '../../remote/repository/secrets.ts';
 import {
   type FeQueryOptions,
   type MachineRoute,
   observeCluster,
   sqlAccessToFe,
 } from '../../remote/starrocks/cluster-state.ts';
-import { RETRY_AGAIN, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
+import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
 import { auditRecord } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
 import { writeAuditRecord } from '../../run/audit-records.ts';
-import { rejectHostSelection } from '../../run/chosen-hosts.ts';
+import { rejectHostOrServiceFilter } from '../../run/chosen-hosts.ts';
 import type { ProgressCallback } from '../../run/contract.ts';
-import { type ClusterMachines, clusterMachinesLimitedTo, initialWorld } from '../../run/fleet.ts';
-import { closeMachines, runWithGracePeriod } from '../../run/frame.ts';
+import { type ClusterMachines, clusterMachinesForHosts, initialObservedState } from '../../run/fleet.ts';
+import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/frame.ts';
 import { lockHosts } from '../../run/locks.ts';
 import { buildRunReport } from '../../run/make-report.ts';
-import { TaskSteps } from '../../run/own-steps.ts';
+import { TaskStepTracker } from '../../run/own-steps.ts';
 import { prepareRun, type RunInput } from '../../run/prepare-run.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
 import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
@@ -49,11 +49,11 @@ export async function changePassword(
   const { cluster } = await readDesiredState(input.generated);
   const { user = ROOT_USER, password_env: oldVariable } = cluster;
   if (oldVariable === null) throw undeclaredPasswordError();
-  rejectHostSelection(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
-  const newVariable = variable ?? newPasswordVariable(oldVariable);
+  rejectHostOrServiceFilter(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
+  const newVariable = variable ?? newPasswordEnvName(oldVariable);
   const wanted = readNewPassword(value ?? env[newVariable], newVariable);
   // Use an empty old password if none is given, because the user may have no password yet.
-  const isGiven = secretValue(input.password ?? env[oldVariable]) !== '';
+  const isGiven = secretWithoutTrailingNewline(input.password ?? env[oldVariable]) !== '';
   const options = await prepareRun({ ...input, password: isGiven ? input.password : '' }, env, onProgress, signal);
   const secrets = [...options.secrets, wanted];
   return runPasswordChange({ ...options, secrets }, { user, old: options.password, wanted, oldVariable, newVariable });
@@ -61,7 +61,7 @@ export async function changePassword(
 
 interface Progress {
   /** The steps of the password change; empty if the user already has the new password. */
-  readonly steps: TaskSteps;
+  readonly steps: TaskStepTracker;
   hosts: readonly HostReport[];
   readonly problems: Problem[];
   readonly notes: string[];
@@ -93,8 +93,8 @@ export async function runPasswordChange(
   const started = new Date();
   // Connect only to machines with an FE, because only FEs check passwords.
   const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
-  const machines = clusterMachinesLimitedTo(frontends, { ...options, password: change.old });
-  const progress: Progress = { steps: new TaskSteps(), hosts: [], problems: [], notes: [] };
+  const machines = clusterMachinesForHosts(frontends, { ...options, password: change.old });
+  const progress: Progress = { steps: new TaskStepTracker(), hosts: [], problems: [], notes: [] };
   const { timeouts, fe_ports } = desired.cluster;
   const login = {
     user: change.user,
@@ -104,14 +104,14 @@ export async function runPasswordChange(
   };
   const run: Run = { options, change, machines, login, progress, replay };
   try {
-    await runWithGracePeriod(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
+    await awaitWithCancellationDeadline(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
     const report = redactData(reportOf(run, started), secrets);
     if (!progress.steps.hasBegun) return report;
     const record = auditRecord(report, provenance.repository, null);
     const lost = await writeAuditRecord(machines, machines.locked, record, signal);
     return { ...report, dangers: [...report.dangers, ...lost], record };
   } finally {
-    await closeMachines(machines, signal);
+    await releaseLocksAndDisconnect(machines, signal);
   }
 }
 
@@ -128,7 +128,7 @@ async function carryOut(run: Run): Promise<void> {
     progress.steps.plan([step]);
     if (options.dryRun) return;
     // Lock the machines: a deploy that ran during the change would lose its login.
-    await lockHosts(options, machines, initialWorld(hosts, leader.rows), []);
+    await lockHosts(options, machines, initialObservedState(hosts, leader.rows), []);
     if (options.signal.aborted) throw new DeployError(cutShort);
     doing(step.title);
     await progress.steps.next(() => replacePassword(sqlAccessToFe(leader.ask, login), change).then(() => null));
@@ -143,7 +143,7 @@ async function carryOut(run: Run): Promise<void> {
 }
 
 interface Leader {
-  readonly rows: ClusterRows;
+  readonly rows: ClusterStatusRows;
   /** The leader; or, if its machine was not reached, another FE, which forwards statements to the leader. */
   readonly ask: MachineRoute;
   readonly password: string | null;
@@ -200,7 +200,7 @@ const planned = ({ password }: Leader, { user, newVariable }: PasswordChangeRequ
 async function loginEverywhere(
   fes: readonly MachineRoute[],
   run: Run,
-  { frontends }: ClusterRows,
+  { frontends }: ClusterStatusRows,
 ): Promise<HostReport[]> {
   const registered = frontends.map(({ host }) => host);
   const declared = run.options.desired.cluster.hosts.map(({ address }) => address);
@@ -224,7 +224,9 @@ function loginAt(ask: MachineRoute, { change, login, progress, replay }: Run): P
         outcome: progress.steps.hasBegun ? 'applied' : 'unchanged',
         why: `${change.user} logs in with the new password`,
       };
-    return isLate() ? { outcome: 'failed', why: `${change.user} does not log in with the new password` } : RETRY_AGAIN;
+    return isLate()
+      ? { outcome: 'failed', why: `${change.user} does not log in with the new password` }
+      : RETRY_SENTINEL;
   });
 }
 
@@ -303,21 +305,21 @@ const cutShort: Problem = {
 };
 
 export interface NewPassword {
-  /** The environment variable that holds the password; null for the default from `newPasswordVariable`. */
+  /** The environment variable that holds the password; null for the default from `newPasswordEnvName`. */
   readonly variable: string | null;
   /** The password itself, from an input of a workflow; null: read the variable. */
   readonly value: string | null;
 }
 
 /** Returns the default environment variable for the new password. */
-export const newPasswordVariable = (oldVariable: string): string => `${oldVariable}_NEW`;
+export const newPasswordEnvName = (oldVariable: string): string => `${oldVariable}_NEW`;
 
 /**
  * Normalizes the new password in the same way as a later deploy will when it reads the secret, and validates it.
  * @throws DeployError E_NEW_PASSWORD if people or programs could not log in with it
  */
 export function readNewPassword(value: string | undefined, variable: string): string {
-  const password = secretValue(value);
+  const password = secretWithoutTrailingNewline(value);
   if (password === '')
     throw newPasswordError(`${variable} is empty`, `Put the new password into the environment variable ${variable}.`);
   if (/\p{Cc}/u.test(password))

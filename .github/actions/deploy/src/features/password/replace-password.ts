@@ -1,13 +1,18 @@
 import { DeployError } from '../../base/error.ts';
-import { type Known, known, unknown } from '../../planner/world/world.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/world.ts';
 import type { SqlConnection } from '../../remote/starrocks/client.ts';
-import { type FeQueryOptions, type MachineRoute, withNodeStreams } from '../../remote/starrocks/cluster-state.ts';
-import { isPasswordError, logInToFe, type SqlAccess, setPassword } from '../../remote/starrocks/login.ts';
-import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
-import { errorMessageAsClause } from '../../remote/starrocks/sql-failure.ts';
+import { type FeQueryOptions, type MachineRoute, withStreamsToNodePort } from '../../remote/starrocks/cluster-state.ts';
+import { type FeConnectionSettings, isPasswordError, logInToFe, setPassword } from '../../remote/starrocks/login.ts';
+import {
+  LEADER_ELECTION_RETRY_POLICY,
+  RETRY_SENTINEL,
+  type RetryPolicy,
+  withRetries,
+} from '../../remote/starrocks/retry.ts';
+import { errorMessageWithoutPeriod } from '../../remote/starrocks/sql-failure.ts';
 
 /** Everything that is needed to log in to one FE, except the password. */
-type AccessWithoutPassword = Omit<SqlAccess, 'password'>;
+type AccessWithoutPassword = Omit<FeConnectionSettings, 'password'>;
 
 export interface PasswordChange {
   /** The password that the run was given; null for none. */
@@ -22,7 +27,7 @@ interface PasswordLogin {
 }
 
 /** The retry policy while waiting for the new password to work. Its pauses are shorter than for other statements. */
-const PASSWORD_RETRY: RetryPolicy = { ...ELECTION_RETRY, pauseMs: 200 };
+const PASSWORD_RETRY: RetryPolicy = { ...LEADER_ELECTION_RETRY_POLICY, pauseMs: 200 };
 
 /**
  * Logs in with the first of these passwords that the FE takes, or with none.
@@ -53,10 +58,10 @@ export const findWorkingPassword = (
   fe: MachineRoute,
   { query_port, ...options }: FeQueryOptions,
   passwords: readonly (string | null)[],
-): Promise<Known<string | null> | 'another'> =>
-  withNodeStreams(fe, query_port, options, connect => logInWithAny({ connect, ...options }, passwords)).then(
-    opened => (opened === null ? 'another' : known(opened.password)),
-    error => unknown(errorMessageAsClause(error)),
+): Promise<KnownOrUnknown<string | null> | 'another'> =>
+  withStreamsToNodePort(fe, query_port, options, connect => logInWithAny({ connect, ...options }, passwords)).then(
+    opened => (opened === null ? 'another' : knownValue(opened.password)),
+    error => unknownWithReason(errorMessageWithoutPeriod(error)),
   );
 
 /**
@@ -81,7 +86,7 @@ export async function replacePassword(
       opened.sql.close();
     }
     if (isLate()) throw noEffectError(way.user);
-    return RETRY_AGAIN;
+    return RETRY_SENTINEL;
   });
 }
 
@@ -95,7 +100,7 @@ export const passwordWeakness = (
   { query_port, ...options }: FeQueryOptions,
   wanted: string,
 ): Promise<string | null> =>
-  withNodeStreams(fe, query_port, options, async connect => {
+  withStreamsToNodePort(fe, query_port, options, async connect => {
     const opened = await logInWithAny({ connect, ...options }, [options.password]);
     return opened === null ? null : checkPasswordRule(wanted, opened.sql);
   });

@@ -2,26 +2,26 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import type { Problem } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { hasNoNodes } from '../world/placement.ts';
-import { markerOfOtherCluster } from '../world/strangers.ts';
+import { deployMarkerOfOtherCluster } from '../world/strangers.ts';
 import { type ObservedMachine, reachedMachines, type World } from '../world/world.ts';
-import { blockingConditionProblems, type Condition, evaluateCondition } from './condition.ts';
+import { blockingConditionProblems, evaluateCondition, type MachineCondition } from './condition.ts';
 
 /** The machine must not belong to another cluster. If it does, all its other problems are about that cluster. */
-export const NOT_IN_OTHER_CLUSTER: Condition = {
+export const NOT_IN_OTHER_CLUSTER: MachineCondition = {
   name: 'belongs to no other cluster',
   on: 'all',
   before: 'anything',
   refuses: 'E_OTHER_CLUSTER',
   asks: null,
   wrong: ({ host, machine, fleet: { desired } }) => {
-    const other = markerOfOtherCluster(machine, desired);
+    const other = deployMarkerOfOtherCluster(machine, desired);
     const of = other && `the cluster ${other.cluster} (${other.repository || 'no repository'})`;
     return of !== null && `${host.address} belongs to ${of}, not to ${desired.cluster}.`;
   },
   why: 'A deploy touches no machine of another cluster.',
   // The advice never touches the other cluster's containers or data, which may still be in use.
   fix: ({ host, machine, fleet: { desired } }) => {
-    const name = markerOfOtherCluster(machine, desired)?.cluster;
+    const name = deployMarkerOfOtherCluster(machine, desired)?.cluster;
     const otherwise =
       machine.strangers.length > 0
         ? `If cluster.yaml only gave the cluster another name, write \`cluster: ${name}\` again`
@@ -43,14 +43,14 @@ export function otherClusterProblems(desired: ClusterJson, { hosts }: World): Pr
   });
 }
 
-export const HAS_ROOT_RIGHTS: Condition = {
+export const HAS_ROOT_RIGHTS: MachineCondition = {
   name: 'root, or sudo without a password',
   on: 'nodes',
   before: 'anything',
   refuses: 'E_NOT_ROOT',
   asks: { sudo: 'may_sudo' },
   // A user other than root passes too if it has the needed rights, such as the owner of a local sandbox.
-  wrong: ({ host, machine }) => lacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
+  wrong: ({ host, machine }) => sshUserLacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
   why: 'Root owns the files and processes of containers, and the group docker is not enough to see them.',
   fix: ({ host, answer }) => ({
     todo: `To be root there, ${becomeRootHint(host)}`,
@@ -61,7 +61,7 @@ export const HAS_ROOT_RIGHTS: Condition = {
 const sudoersCommand = ({ ssh }: CompiledHost): string =>
   `echo ${shellQuote(`${ssh.user} ALL=(ALL) NOPASSWD: ALL`)} | sudo tee /etc/sudoers.d/starrocks-ha`;
 
-export const ACCESS_CONDITIONS: readonly Condition[] = [
+export const ACCESS_CONDITIONS: readonly MachineCondition[] = [
   NOT_IN_OTHER_CLUSTER,
   HAS_ROOT_RIGHTS,
   {
@@ -94,7 +94,7 @@ export const ACCESS_CONDITIONS: readonly Condition[] = [
  * Returns whether the SSH user lacks the rights of root where a deploy needs them: to use Docker, to write the folders,
  * or to see whose ports are open. Every other problem of that machine may come from this one.
  */
-export const lacksRoot = (host: CompiledHost, { visitor, docker, disks, listeners }: ObservedMachine): boolean =>
+export const sshUserLacksRoot = (host: CompiledHost, { visitor, docker, disks, listeners }: ObservedMachine): boolean =>
   visitor === true &&
   !hasNoNodes(host) &&
   ((!docker.known && /permission denied/.test(docker.reason)) ||

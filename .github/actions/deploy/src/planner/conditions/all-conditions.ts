@@ -1,17 +1,17 @@
 import { ACCESS_CONDITIONS } from './access.ts';
 import { CLOCK_CONDITIONS } from './clock.ts';
-import type { Condition } from './condition.ts';
+import type { MachineCondition } from './condition.ts';
 import { DISK_CONDITIONS } from './disks.ts';
 import { DOCKER_CONDITIONS } from './docker.ts';
 import { HARDWARE_CONDITIONS } from './hardware.ts';
 import { CONTAINER_HOSTS_FILE_IS_CURRENT, HOST_NAMES_RESOLVE } from './host-names.ts';
 import { KERNEL_CONDITIONS } from './kernel.ts';
 import { NETWORK_CONDITIONS } from './network.ts';
-import { NEXT_BOOT_CONDITIONS } from './next-boot.ts';
+import { SURVIVES_REBOOT_CONDITIONS } from './next-boot.ts';
 import { PORT_CONDITIONS } from './ports.ts';
 
 /** Everything that must be true of a machine. */
-export const MACHINE_CONDITIONS: readonly Condition[] = [
+export const MACHINE_CONDITIONS: readonly MachineCondition[] = [
   ...ACCESS_CONDITIONS,
   ...DOCKER_CONDITIONS,
   ...DISK_CONDITIONS,
@@ -22,5 +22,5 @@ export const MACHINE_CONDITIONS: readonly Condition[] = [
   CONTAINER_HOSTS_FILE_IS_CURRENT,
   ...NETWORK_CONDITIONS,
   ...PORT_CONDITIONS,
-  ...NEXT_BOOT_CONDITIONS,
+  ...SURVIVES_REBOOT_CONDITIONS,
 ];

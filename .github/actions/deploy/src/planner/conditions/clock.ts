@@ -1,6 +1,12 @@
-import { placementsOf } from '../world/placement.ts';
+import { servicePlacementsOf } from '../world/placement.ts';
 import type { ObservedMachine } from '../world/world.ts';
-import { type Condition, conditionFromFacts, type Fix, type MachineEvidence, safeFix } from './condition.ts';
+import {
+  automaticFix,
+  type ConditionFix,
+  conditionFromShellProbes,
+  type MachineCheckInput,
+  type MachineCondition,
+} from './condition.ts';
 import { enableTimeSync } from './packages.ts';
 
 /** The largest allowed clock difference between FEs. Their journal (BDB JE) refuses more (max_bdbje_clock_delta_ms). */
@@ -18,9 +24,9 @@ interface ClockOffset {
  */
 export function clockOffsetFromFrontends(
   address: string,
-  { desired, machines }: MachineEvidence['fleet'],
+  { desired, machines }: MachineCheckInput['fleet'],
 ): ClockOffset | null {
-  const fes = placementsOf(desired.hosts).frontends.flatMap(({ host: { address: from } }) => {
+  const fes = servicePlacementsOf(desired.hosts).frontends.flatMap(({ host: { address: from } }) => {
     const machine = machines.get(from);
     return machine === undefined ? [] : [{ from, machine }];
   });
@@ -34,12 +40,12 @@ export function clockOffsetFromFrontends(
   return isRight ? null : (found[0] ?? null);
 }
 
-export const CLOCK_FIX: Fix = {
+export const CLOCK_FIX: ConditionFix = {
   todo: 'Start chrony or another NTP client on all machines, and correct the clock',
   command: 'sudo chronyc makestep',
 };
 
-export const CLOCK_MATCHES_FRONTENDS: Condition = {
+export const CLOCK_MATCHES_FRONTENDS: MachineCondition = {
   name: 'clock agrees with this one',
   on: 'all',
   before: 'anything',
@@ -55,8 +61,8 @@ export const CLOCK_MATCHES_FRONTENDS: Condition = {
   fix: CLOCK_FIX,
 };
 
-export const CLOCK_CONDITIONS: readonly Condition[] = [
-  conditionFromFacts({
+export const CLOCK_CONDITIONS: readonly MachineCondition[] = [
+  conditionFromShellProbes({
     name: 'clock is synchronised',
     on: 'all',
     before: 'add',
@@ -70,7 +76,7 @@ export const CLOCK_CONDITIONS: readonly Condition[] = [
       const todo = { on: 'Let its NTP client reach a time server', off: 'Start its NTP client' };
       const client = examined.answer?.machine['ntp_client'] ?? '';
       const other = 'Install chrony or another NTP client, and start it';
-      return safeFix(client === 'on' || client === 'off' ? todo[client] : other, enableTimeSync(examined));
+      return automaticFix(client === 'on' || client === 'off' ? todo[client] : other, enableTimeSync(examined));
     },
   }),
   CLOCK_MATCHES_FRONTENDS,

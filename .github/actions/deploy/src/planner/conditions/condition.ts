@@ -1,4 +1,4 @@
-import { isNameAddress } from '#compiler/contract/address.ts';
+import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
@@ -11,7 +11,7 @@ export const CONNECT_RESULTS = ['open', 'refused', 'timeout', 'unreachable', 'un
 export type ConnectResult = (typeof CONNECT_RESULTS)[number];
 
 /** The input of a check on one machine: its declaration, its observed state, and the results of extra probes. */
-export interface MachineEvidence {
+export interface MachineCheckInput {
   readonly host: CompiledHost;
   readonly machine: ObservedMachine;
   /** The cluster, with all machines that answered. */
@@ -36,20 +36,20 @@ interface Answer {
  * What a deploy may do on a machine, from least to most demanding. A task needs the conditions of all earlier ones too.
  */
 const TASKS = ['anything', 'change', 'start', 'reboot', 'add'] as const;
-export type MachineTask = (typeof TASKS)[number];
+export type DeployTaskOnMachine = (typeof TASKS)[number];
 
 type Code = Problem['code'] | null;
 
 /** Something that must be true of a machine. `doctor`, the planner, the preflight check and `diagnose` all read it. */
-export interface Condition {
+export interface MachineCondition {
   /** The name of the check in `doctor --json`, which never changes. */
   readonly name: string;
   /** The machines to which it applies; `named`: those that cluster.yaml calls by a host name. */
   readonly on: 'all' | 'nodes' | 'fe' | 'be' | 'named';
   /** The first task in `TASKS` before which a deploy checks the condition; null if only `doctor` checks it. */
-  readonly before: MachineTask | null;
+  readonly before: DeployTaskOnMachine | null;
   /** The code with which a deploy refuses; null if it only warns. */
-  readonly refuses: Code | ((examined: MachineEvidence) => Code);
+  readonly refuses: Code | ((examined: MachineCheckInput) => Code);
   /**
    * Shell commands that print facts about the machine, by the fact's name; null if a normal observation shows all that
    * `wrong` needs. They can use the functions of probe.sh, the address as `$1`, `deploy_dir` as `$2`, and the host
@@ -62,22 +62,22 @@ export interface Condition {
    * Checks the condition. Returns a sentence about the fault, with the machine's address; false if the condition holds;
    * null if that is unknown.
    */
-  readonly wrong: (examined: MachineEvidence) => string | false | null;
+  readonly wrong: (examined: MachineCheckInput) => string | false | null;
   /** One sentence: why it matters. */
   readonly why: string;
-  readonly fix: Fix | ((examined: MachineEvidence) => Fix);
+  readonly fix: ConditionFix | ((examined: MachineCheckInput) => ConditionFix);
 }
 
 /**
  * Builds a condition that judges the output of its own shell commands (`asks`). If an output is missing, the result is
  * unknown.
  */
-export const conditionFromFacts = <Fact extends string>(
-  condition: Omit<Condition, 'asks' | 'wrong'> & {
+export const conditionFromShellProbes = <Fact extends string>(
+  condition: Omit<MachineCondition, 'asks' | 'wrong'> & {
     readonly asks: Readonly<Record<Fact, string>>;
-    readonly wrong: (facts: Readonly<Record<Fact, string>>, examined: MachineEvidence) => string | false | null;
+    readonly wrong: (facts: Readonly<Record<Fact, string>>, examined: MachineCheckInput) => string | false | null;
   },
-): Condition => ({
+): MachineCondition => ({
   ...condition,
   wrong: examined => {
     const facts: Readonly<Partial<Record<string, string>>> = examined.answer?.machine ?? {};
@@ -88,19 +88,19 @@ export const conditionFromFacts = <Fact extends string>(
 });
 
 /** Returns a check of a numeric fact. Its result is unknown if the fact is no whole number. */
-export const checkNumericFact =
-  <Fact extends string>(fact: Fact, wrong: (value: number, examined: MachineEvidence) => string | false) =>
-  (facts: Readonly<Record<Fact, string>>, examined: MachineEvidence): string | false | null =>
+export const numericProbeCheck =
+  <Fact extends string>(fact: Fact, wrong: (value: number, examined: MachineCheckInput) => string | false) =>
+  (facts: Readonly<Record<Fact, string>>, examined: MachineCheckInput): string | false | null =>
     /^\d+$/.test(facts[fact]) ? wrong(Number(facts[fact]), examined) : null;
 
-export const taskNeedsCondition = (task: MachineTask, { before }: Condition): boolean =>
+export const taskNeedsCondition = (task: DeployTaskOnMachine, { before }: MachineCondition): boolean =>
   before !== null && TASKS.indexOf(before) <= TASKS.indexOf(task);
 
 /** `fail`: a deploy that needs the condition is refused. `warn`: it goes on, and says so. */
 export type CheckLevel = 'ok' | 'warn' | 'fail' | 'unknown';
 
 /** The result of one condition on one machine, worded the same for every command. */
-export interface ConditionResult extends Fix {
+export interface ConditionResult extends ConditionFix {
   readonly name: string;
   readonly level: CheckLevel;
   /** Why a deploy is refused; null if it is not. */
@@ -109,11 +109,11 @@ export interface ConditionResult extends Fix {
   readonly says: string;
 }
 
-export const fixOf = ({ fix }: Condition, examined: MachineEvidence): Fix =>
+export const fixForCondition = ({ fix }: MachineCondition, examined: MachineCheckInput): ConditionFix =>
   typeof fix === 'function' ? fix(examined) : fix;
 
 /** Returns null if the condition does not matter on this machine. */
-export function evaluateCondition(condition: Condition, examined: MachineEvidence): ConditionResult | null {
+export function evaluateCondition(condition: MachineCondition, examined: MachineCheckInput): ConditionResult | null {
   const { host } = examined;
   const { name, on, why, refuses } = condition;
   if (
@@ -122,7 +122,7 @@ export function evaluateCondition(condition: Condition, examined: MachineEvidenc
       nodes: !hasNoNodes(host),
       fe: host.fe !== null,
       be: host.be.length > 0,
-      named: isNameAddress(host.address),
+      named: isHostNameRatherThanIp(host.address),
     }[on]
   )
     return null;
@@ -130,13 +130,13 @@ export function evaluateCondition(condition: Condition, examined: MachineEvidenc
   if (!wrong) return { name, level: wrong === null ? 'unknown' : 'ok', code: null, says: '', todo: '', command: '' };
   const code = typeof refuses === 'function' ? refuses(examined) : refuses;
   const level = code === null ? 'warn' : 'fail';
-  return { name, level, code, says: `${wrong} ${why}`, ...fixOf(condition, examined) };
+  return { name, level, code, says: `${wrong} ${why}`, ...fixForCondition(condition, examined) };
 }
 
 /** Returns a problem for each result that makes a deploy refuse. */
 export const blockingConditionProblems = (host: string, found: readonly ConditionResult[]): Problem[] =>
   found.flatMap(one =>
-    one.code === null ? [] : [{ code: one.code, host, step: 'plan', message: one.says, hint: fixText(one) }],
+    one.code === null ? [] : [{ code: one.code, host, step: 'plan', message: one.says, hint: formatFixAdvice(one) }],
   );
 
 /** A change that root makes on a machine. Its values are data: no shell reads them. */
@@ -148,7 +148,7 @@ export type MachineChange =
   /** Runs a command. If a `try` fails, the next change still runs. */
   | { readonly kind: 'run' | 'try'; readonly words: readonly string[] };
 
-export interface Fix {
+export interface ConditionFix {
   /** The advice, as one sentence without its full stop. */
   readonly todo: string;
   /** The command that does it; '' if there is none. */
@@ -161,13 +161,13 @@ export interface Fix {
 }
 
 /** A fix that harms nothing: `doctor` prints it, and `doctor --fix` makes the same changes. */
-export const safeFix = (todo: string, changes: readonly MachineChange[]): Fix =>
+export const automaticFix = (todo: string, changes: readonly MachineChange[]): ConditionFix =>
   changes.length === 0 ? { todo, command: '' } : { todo, command: shellCommandOfChanges(changes), changes };
 
 /** Returns the fix without its changes, so that a person decides: `doctor --fix` skips it. */
-export const manualFix = ({ todo, command }: Fix): Fix => ({ todo, command });
+export const manualFix = ({ todo, command }: ConditionFix): ConditionFix => ({ todo, command });
 
-export const commandChange = (...words: readonly string[]): MachineChange => ({ kind: 'run', words });
+export const runCommandChange = (...words: readonly string[]): MachineChange => ({ kind: 'run', words });
 
 export const SYSCTL_FILE = '/etc/sysctl.d/90-starrocks.conf';
 
@@ -195,4 +195,5 @@ const added = (lines: readonly string[], path: string): string =>
 
 const word = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : shellQuote(text));
 
-export const fixText = ({ todo, command }: Fix): string => (command === '' ? `${todo}.` : `${todo}: \`${command}\`.`);
+export const formatFixAdvice = ({ todo, command }: ConditionFix): string =>
+  command === '' ? `${todo}.` : `${todo}: \`${command}\`.`;

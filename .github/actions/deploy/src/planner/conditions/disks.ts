@@ -3,12 +3,12 @@ import { shellQuote } from '../../base/shell-text.ts';
 import { nodeServicesOf } from '../world/placement.ts';
 import type { Disk } from '../world/world.ts';
 import {
-  type Condition,
-  checkNumericFact,
-  commandChange,
-  conditionFromFacts,
-  type MachineEvidence,
-  safeFix,
+  automaticFix,
+  conditionFromShellProbes,
+  type MachineCheckInput,
+  type MachineCondition,
+  numericProbeCheck,
+  runCommandChange,
 } from './condition.ts';
 
 /** Prints `SOURCE FREE_KIB MOUNT` for each file system, with a semicolon behind it. */
@@ -44,7 +44,7 @@ const foldersOf = (host: CompiledHost, use: 'meta' | 'storage'): string[] =>
  * Describes a disk of these folders with less than `floor` bytes free; false if none has, null if none was observed.
  */
 export function describeFullDisk(
-  examined: MachineEvidence,
+  examined: MachineCheckInput,
   use: 'meta' | 'storage',
   floor: number,
 ): string | false | null {
@@ -56,26 +56,26 @@ export function describeFullDisk(
 }
 
 /** Lists the folders that a deploy cannot write, without those below another listed one. */
-const unwritableFolders = ({ machine: { disks } }: MachineEvidence, access: Disk['access']): string =>
+const unwritableFolders = ({ machine: { disks } }: MachineCheckInput, access: Disk['access']): string =>
   disks
     .flatMap(disk => (disk.access === access ? [disk.path] : []))
     .filter((path, _, all) => !all.some(parent => path.startsWith(`${parent}/`)))
     .join(', ');
 
 /** Returns a shell expression that gives the mount point of the file system with deploy_dir. */
-const mountOf = ({ host }: MachineEvidence): string =>
+const mountOf = ({ host }: MachineCheckInput): string =>
   `"$(df -P ${shellQuote(host.deploy_dir)} | awk 'NR == 2 { print $6 }')"`;
 
 /**
  * Returns true if the cache explains a full disk. From 4.0 on, a BE caches external tables on its storage disks but
  * leaves a tenth of them free, so a fuller disk is full of tablets.
  */
-const isCache = ({ fleet, machine }: MachineEvidence, { free, total }: Disk): boolean =>
+const isCache = ({ fleet, machine }: MachineCheckInput, { free, total }: Disk): boolean =>
   Number(fleet.desired.version.split('.')[0]) >= 4 &&
   free >= total / 10 &&
   Object.values(machine.be).some(data => data?.storage === 'whole');
 
-export const META_DISK_HAS_SPACE: Condition = {
+export const META_DISK_HAS_SPACE: MachineCondition = {
   name: 'disk of the FE metadata',
   on: 'fe',
   before: 'start',
@@ -89,7 +89,7 @@ export const META_DISK_HAS_SPACE: Condition = {
   }),
 };
 
-export const STORAGE_DISKS_HAVE_SPACE: Condition = {
+export const STORAGE_DISKS_HAVE_SPACE: MachineCondition = {
   name: 'disks of the BE storage',
   on: 'be',
   before: null,
@@ -110,7 +110,7 @@ const largest = (printed: string): readonly [mount: string, free: number] =>
 /**
  * Whether this BE folder has lost its data. The planner reports such folders, because it knows if the data is needed.
  */
-function hadData({ host, machine }: MachineEvidence, path: string): boolean {
+function hadData({ host, machine }: MachineCheckInput, path: string): boolean {
   return nodeServicesOf(host).some(({ name, folders }) => {
     const data = name === 'starrocks-fe' ? undefined : machine.be[name];
     if (data === undefined || data.member === null || folders.every(folder => folder.host !== path)) return false;
@@ -118,7 +118,7 @@ function hadData({ host, machine }: MachineEvidence, path: string): boolean {
   });
 }
 
-const unmounted = (examined: MachineEvidence, isMeant: (path: string) => boolean): string | false => {
+const unmounted = (examined: MachineCheckInput, isMeant: (path: string) => boolean): string | false => {
   const { host, machine } = examined;
   const folders = (machine.unmounted ?? []).filter(path => isMeant(path) && !hadData(examined, path));
   return (
@@ -131,7 +131,7 @@ const MOUNT = {
   fix: { todo: 'Mount it, or correct /etc/fstab', command: 'sudo mount -a' },
 };
 
-export const DISK_CONDITIONS: readonly Condition[] = [
+export const DISK_CONDITIONS: readonly MachineCondition[] = [
   {
     name: 'disk of deploy_dir is mounted',
     on: 'all',
@@ -164,9 +164,11 @@ export const DISK_CONDITIONS: readonly Condition[] = [
     },
     why: 'A deploy writes its files there.',
     fix: ({ host: { ssh, deploy_dir: folder } }) =>
-      safeFix('Log in as root, or set `ssh: { sudo: true }`', [commandChange('install', '-d', '-o', ssh.user, folder)]),
+      automaticFix('Log in as root, or set `ssh: { sudo: true }`', [
+        runCommandChange('install', '-d', '-o', ssh.user, folder),
+      ]),
   },
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'deploy_dir allows programs',
     on: 'all',
     before: null,
@@ -183,7 +185,7 @@ export const DISK_CONDITIONS: readonly Condition[] = [
   }),
   META_DISK_HAS_SPACE,
   STORAGE_DISKS_HAVE_SPACE,
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'data is not on a small root disk',
     on: 'be',
     before: null,
@@ -202,13 +204,13 @@ export const DISK_CONDITIONS: readonly Condition[] = [
       command: 'df -h',
     },
   }),
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'inodes',
     on: 'all',
     before: 'start',
     refuses: null,
     asks: { inodes_free: 'column -Pi "$(existing "$2")"' },
-    wrong: checkNumericFact('inodes_free', (free, { host }) => {
+    wrong: numericProbeCheck('inodes_free', (free, { host }) => {
       // Some file systems have no fixed number of inodes, and report 0 free ones.
       const isLow = free > 0 && free < 100_000;
       return isLow && `The file system of ${host.deploy_dir} on ${host.address} has room for ${free} more files.`;
@@ -235,7 +237,7 @@ export const DISK_CONDITIONS: readonly Condition[] = [
       command: `sudo mount -o remount,rw ${mountOf(examined)}`,
     }),
   },
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'file system',
     on: 'be',
     before: null,

@@ -1,14 +1,14 @@
 import { shellQuote } from '../../base/shell-text.ts';
 import { allServicesOf } from '../world/placement.ts';
 import {
-  type Condition,
-  checkNumericFact,
-  commandChange,
-  conditionFromFacts,
-  type Fix,
+  automaticFix,
+  type ConditionFix,
+  conditionFromShellProbes,
   type MachineChange,
-  type MachineEvidence,
-  safeFix,
+  type MachineCheckInput,
+  type MachineCondition,
+  numericProbeCheck,
+  runCommandChange,
   shellCommandOfChanges,
 } from './condition.ts';
 import { formatGigabytes } from './disks.ts';
@@ -23,23 +23,23 @@ import {
 
 const where = (changes: readonly MachineChange[]): string => (changes.length === 0 ? `: ${DOCKER_INSTALL_URL}` : '');
 
-function updateCompose(examined: MachineEvidence): Fix {
+function updateCompose(examined: MachineCheckInput): ConditionFix {
   const changes = installCompose(examined);
-  return safeFix(`Install the Compose plugin (v2) from where Docker Engine came${where(changes)}`, changes);
+  return automaticFix(`Install the Compose plugin (v2) from where Docker Engine came${where(changes)}`, changes);
 }
 
-function repairDocker(examined: MachineEvidence): Fix {
+function repairDocker(examined: MachineCheckInput): ConditionFix {
   const { docker } = examined.machine;
   if (docker.known) return updateCompose(examined);
   if (docker.fix !== undefined) return { todo: docker.fix.replace(/\.$/, ''), command: '' };
   if (docker.reason.includes('Compose plugin')) return updateCompose(examined);
   // Installing Docker would replace podman's `docker` command, and podman may run other containers.
   const isFree = /not installed/.test(docker.reason) && !/podman/.test(docker.reason);
-  if (!isFree && !/podman/.test(docker.reason)) return safeFix('Start Docker, also at each boot', [START_DOCKER]);
+  if (!isFree && !/podman/.test(docker.reason)) return automaticFix('Start Docker, also at each boot', [START_DOCKER]);
   const { from, changes } = isFree ? installDocker(examined) : { from: '', changes: [] };
   const outlive = changes.length > 0 && examined.answer?.machine['docker_conf'] === 'none' ? LIVE_RESTORE : [];
   const how = isFree && changes.length === 0 ? manualDockerAdvice(examined) : `${from}${where(changes)}`;
-  return safeFix(`Install Docker Engine and the Compose plugin (v2)${how}`, [...outlive, ...changes]);
+  return automaticFix(`Install Docker Engine and the Compose plugin (v2)${how}`, [...outlive, ...changes]);
 }
 
 /**
@@ -47,11 +47,11 @@ function repairDocker(examined: MachineEvidence): Fix {
  * would overwrite the settings there.
  */
 const LIVE_RESTORE: readonly MachineChange[] = [
-  commandChange('install', '-d', '/etc/docker'),
+  runCommandChange('install', '-d', '/etc/docker'),
   { kind: 'write', path: '/etc/docker/daemon.json', lines: ['{ "live-restore": true }'] },
 ];
 
-export const DOCKER_WORKS: Condition = {
+export const DOCKER_WORKS: MachineCondition = {
   name: 'Docker Engine',
   on: 'all',
   before: 'anything',
@@ -68,10 +68,10 @@ export const DOCKER_WORKS: Condition = {
 const CAP_SYS_RESOURCE = 24n;
 
 /** Open files that the compiled containers of a machine ask for: `ulimits.nofile` of cluster.yaml. */
-const wantedFiles = ({ files }: MachineEvidence): number =>
+const wantedFiles = ({ files }: MachineCheckInput): number =>
   Number(/^NOFILE=(\d+)$/m.exec(files?.get('.env')?.toString() ?? '')?.[1] ?? 655_350);
 
-export const DOCKER_ALLOWS_ULIMITS = conditionFromFacts({
+export const DOCKER_ALLOWS_ULIMITS = conditionFromShellProbes({
   name: 'limits that Docker may give',
   on: 'nodes',
   before: 'add',
@@ -94,13 +94,13 @@ export const DOCKER_ALLOWS_ULIMITS = conditionFromFacts({
   },
 });
 
-export const DOCKER_HAS_SPACE = conditionFromFacts({
+export const DOCKER_HAS_SPACE = conditionFromShellProbes({
   name: 'space for images',
   on: 'all',
   before: 'add',
   refuses: null,
   asks: { docker_root_free_kib: 'free_for_docker' },
-  wrong: checkNumericFact(
+  wrong: numericProbeCheck(
     'docker_root_free_kib',
     (free, { host }) =>
       free * 1024 < 10e9 &&
@@ -113,7 +113,7 @@ export const DOCKER_HAS_SPACE = conditionFromFacts({
   },
 });
 
-export const DOCKER_CONDITIONS: readonly Condition[] = [
+export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
   DOCKER_WORKS,
   {
     name: 'Compose v2',
@@ -128,7 +128,7 @@ export const DOCKER_CONDITIONS: readonly Condition[] = [
     why: 'A deploy starts containers with Compose v2.',
     fix: updateCompose,
   },
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'Docker starts at boot',
     on: 'all',
     before: 'reboot',
@@ -137,9 +137,9 @@ export const DOCKER_CONDITIONS: readonly Condition[] = [
     wrong: ({ docker_restarts_at_boot: seen }, { host }) =>
       seen === '' ? null : seen !== 'enabled' && `Docker on ${host.address} does not start at boot (${seen}).`,
     why: 'After a reboot, all nodes there stay down until somebody starts it.',
-    fix: safeFix('Let Docker start at boot', [commandChange('systemctl', 'enable', 'docker')]),
+    fix: automaticFix('Let Docker start at boot', [runCommandChange('systemctl', 'enable', 'docker')]),
   }),
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'containers outlive Docker',
     on: 'nodes',
     before: null,
@@ -154,10 +154,10 @@ export const DOCKER_CONDITIONS: readonly Condition[] = [
     },
     fix: ({ answer }) => {
       const { docker_conf: conf, docker_swarm: swarm } = answer?.machine ?? {};
-      const reload = commandChange('systemctl', 'reload', 'docker');
+      const reload = runCommandChange('systemctl', 'reload', 'docker');
       // In a swarm, Docker does not start with live-restore.
       if (conf === 'none' && swarm === 'inactive')
-        return safeFix('Let containers go on while Docker restarts (live-restore)', [...LIVE_RESTORE, reload]);
+        return automaticFix('Let containers go on while Docker restarts (live-restore)', [...LIVE_RESTORE, reload]);
       return {
         todo: 'Write `"live-restore": true` into /etc/docker/daemon.json',
         command: shellCommandOfChanges([reload]),
@@ -183,7 +183,7 @@ export const DOCKER_CONDITIONS: readonly Condition[] = [
     }),
   },
   DOCKER_HAS_SPACE,
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'programs that a deploy uses',
     on: 'all',
     before: 'start',
@@ -193,7 +193,7 @@ export const DOCKER_CONDITIONS: readonly Condition[] = [
       missing !== '' && `${host.address} has no ${missing.trim().split(' ').join(', no ')}.`,
     why: 'A deploy runs these programs there.',
     fix: examined =>
-      safeFix(
+      automaticFix(
         'Install coreutils, findutils, grep, sed, an awk, tar and util-linux',
         installPackages(examined, 'coreutils', 'findutils', 'grep', 'sed', 'gawk', 'tar', 'util-linux'),
       ),

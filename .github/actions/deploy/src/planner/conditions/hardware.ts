@@ -1,6 +1,6 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { nodeServicesOf } from '../world/placement.ts';
-import { type Condition, checkNumericFact, conditionFromFacts } from './condition.ts';
+import { conditionFromShellProbes, type MachineCondition, numericProbeCheck } from './condition.ts';
 
 const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 
@@ -16,7 +16,7 @@ const neededMemory = ({ fe, be }: CompiledHost, machine: number): number =>
 const LOWER_MEMORY_HINT =
   'Set `resources: { memory: … }` for this host to what the machine has, or lower `fe_heap` and `mem_limit`';
 
-export const HAS_ENOUGH_MEMORY: Condition = {
+export const HAS_ENOUGH_MEMORY: MachineCondition = {
   name: 'memory for FEs and BEs',
   on: 'nodes',
   before: 'anything',
@@ -31,7 +31,7 @@ export const HAS_ENOUGH_MEMORY: Condition = {
   fix: { todo: LOWER_MEMORY_HINT, command: 'free -h' },
 };
 
-export const HAS_AVX2 = conditionFromFacts({
+export const HAS_AVX2 = conditionFromShellProbes({
   name: 'AVX2',
   on: 'be',
   before: 'add',
@@ -75,7 +75,7 @@ function outsideNodes(host: CompiledHost, sizes: string): string | false {
   return false;
 }
 
-const NUMA = conditionFromFacts({
+const NUMA = conditionFromShellProbes({
   name: 'memory of NUMA nodes',
   on: 'nodes',
   before: 'start',
@@ -88,16 +88,16 @@ const NUMA = conditionFromFacts({
   fix: { todo: 'Correct `memory_nodes`, or lower `mem_limit` or `fe_heap`', command: 'numactl --hardware' },
 });
 
-export const HARDWARE_CONDITIONS: readonly Condition[] = [
+export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
   NUMA,
   HAS_AVX2,
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'processors',
     on: 'nodes',
     before: null,
     refuses: null,
     asks: { cpus: `grep -c '^processor' /proc/cpuinfo` },
-    wrong: checkNumericFact('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
+    wrong: numericProbeCheck('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
     why: 'StarRocks wants 8 for an FE and 16 for a BE.',
     fix: { todo: 'Use a larger machine, if queries are slow', command: 'nproc' },
   }),
@@ -112,7 +112,7 @@ export const HARDWARE_CONDITIONS: readonly Condition[] = [
     why: 'StarRocks wants 16 GB for an FE and 64 GB for a BE.',
     fix: { todo: 'Use a larger machine, if nodes are killed', command: 'free -h' },
   },
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'memory kills',
     on: 'all',
     before: 'add',

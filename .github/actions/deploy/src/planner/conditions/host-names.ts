@@ -1,8 +1,14 @@
-import { compareAddresses, isNameAddress } from '#compiler/contract/address.ts';
+import { compareAddresses, isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import { allServicesOf } from '../world/placement.ts';
-import { commandChange, conditionFromFacts, type MachineChange, type MachineEvidence, safeFix } from './condition.ts';
-import { addToEtcHosts, HOSTS_TEMPLATE_FACT } from './next-boot.ts';
+import {
+  automaticFix,
+  conditionFromShellProbes,
+  type MachineChange,
+  type MachineCheckInput,
+  runCommandChange,
+} from './condition.ts';
+import { addToEtcHosts, CLOUD_INIT_HOSTS_TEMPLATE_PROBE } from './next-boot.ts';
 
 /** The answers that one machine gets when it looks up a name. */
 export interface NameLookup {
@@ -28,7 +34,7 @@ const parseNameLookups = (said: string): NameLookup[] =>
 const NAME_LOOKUPS_FACT = { known_names: 'known_names "$3"' } as const;
 
 /** Name of a fact that is collected from all machines: the address that each one resolves for its own name. */
-export const OWN_ADDRESSES_FACT = 'own_addresses';
+export const SELF_RESOLVED_IPS_PROBE_NAME = 'own_addresses';
 
 const onlyItself = /^127\.0\.[01]\.1$/;
 
@@ -43,9 +49,11 @@ interface NameFault {
 }
 
 /** Returns the first fault in how the machine resolves the cluster's host names, because it may explain all others. */
-function firstNameFault(facts: Readonly<Record<string, string>>, { host }: MachineEvidence): NameFault | null {
+function firstNameFault(facts: Readonly<Record<string, string>>, { host }: MachineCheckInput): NameFault | null {
   const all = parseNameLookups(facts['known_names'] ?? '');
-  const owners = new Map(parseNameLookups(facts[OWN_ADDRESSES_FACT] ?? '').map(one => [one.name, one.address]));
+  const owners = new Map(
+    parseNameLookups(facts[SELF_RESOLVED_IPS_PROBE_NAME] ?? '').map(one => [one.name, one.address]),
+  );
   const lines = (names: readonly NameLookup[]): string[] =>
     names.flatMap(({ name }) => (owners.get(name) == null ? [] : [`${owners.get(name)} ${name}`]));
   const listed = (names: readonly NameLookup[]): string => names.map(({ name }) => name).join(', ');
@@ -68,10 +76,10 @@ function firstNameFault(facts: Readonly<Record<string, string>>, { host }: Machi
   return { says: `On ${host.address}, ${address} has ${back ?? 'no name'}, not ${name}.`, stops: false, lines: [] };
 }
 
-const factsOf = ({ answer }: MachineEvidence) => answer?.machine ?? {};
+const factsOf = ({ answer }: MachineCheckInput) => answer?.machine ?? {};
 
 /** Host names must resolve correctly if cluster.yaml uses them: StarRocks then addresses nodes by name (FQDN mode). */
-export const HOST_NAMES_RESOLVE = conditionFromFacts({
+export const HOST_NAMES_RESOLVE = conditionFromShellProbes({
   name: 'names of the machines',
   on: 'named',
   before: 'start',
@@ -79,10 +87,10 @@ export const HOST_NAMES_RESOLVE = conditionFromFacts({
   asks: NAME_LOOKUPS_FACT,
   wrong: (_, examined) => firstNameFault(factsOf(examined), examined)?.says ?? false,
   why: 'The nodes of this cluster find each other by the names of their machines, and by the names of their addresses.',
-  fixAsks: HOSTS_TEMPLATE_FACT,
+  fixAsks: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
   fix: examined => {
     const { lines = [] } = firstNameFault(factsOf(examined), examined) ?? {};
-    return safeFix(
+    return automaticFix(
       'On every machine, write a line `ADDRESS NAME` for each machine into /etc/hosts, above all others with that address, or correct the name server',
       addToEtcHosts(examined, lines),
     );
@@ -90,7 +98,7 @@ export const HOST_NAMES_RESOLVE = conditionFromFacts({
 });
 
 /** Returns the address that each machine resolves for its own name, in the format of `parseNameLookups`. */
-export const ownAddresses = (all: readonly MachineEvidence[]): string =>
+export const formatSelfResolvedIps = (all: readonly MachineCheckInput[]): string =>
   all
     .flatMap(one => {
       const own = parseNameLookups(factsOf(one)['known_names'] ?? '').find(({ name }) => name === one.host.address);
@@ -99,9 +107,9 @@ export const ownAddresses = (all: readonly MachineEvidence[]): string =>
     .join(' ');
 
 /** Returns the IPs of the other machines, for firewall rules; null if one of their names does not resolve. */
-export function resolvedAddresses(others: readonly string[], examined: MachineEvidence): readonly string[] | null {
+export function resolvedPeerIps(others: readonly string[], examined: MachineCheckInput): readonly string[] | null {
   const all = new Map(parseNameLookups(factsOf(examined)['known_names'] ?? '').map(one => [one.name, one.address]));
-  const found = others.map(other => (isNameAddress(other) ? (all.get(other) ?? null) : other));
+  const found = others.map(other => (isHostNameRatherThanIp(other) ? (all.get(other) ?? null) : other));
   return found.every(one => one !== null) ? found : null;
 }
 
@@ -115,7 +123,7 @@ interface OldCopy {
 }
 
 /** Reads `CONTAINER PATH NAME=ADDRESS …;`, as `copied_names` in probe.sh prints it. */
-function oldCopies({ host, answer, files }: MachineEvidence): OldCopy[] {
+function oldCopies({ host, answer, files }: MachineCheckInput): OldCopy[] {
   const { known_names = '', copied_names = '' } = answer?.machine ?? {};
   const found = new Map(parseNameLookups(known_names).map(({ name, address }) => [name, address]));
   const compose = files?.get('docker-compose.yml')?.toString() ?? '';
@@ -132,7 +140,7 @@ function oldCopies({ host, answer, files }: MachineEvidence): OldCopy[] {
   });
 }
 
-const oldNames = (examined: MachineEvidence): string[] => [
+const oldNames = (examined: MachineCheckInput): string[] => [
   ...new Set(oldCopies(examined).flatMap(({ names }) => names.map(({ name }) => name))),
 ];
 
@@ -145,7 +153,7 @@ others=$(awk -v names=" $names " '{ for (i = 2; i <= NF && $i !~ /^#/; i++) if (
   printf '%s\\n' "$@" "$others" >"$file"`;
 
 const renew = ({ path, names }: OldCopy): MachineChange =>
-  commandChange(
+  runCommandChange(
     'sh',
     '-c',
     REPLACE_LINES,
@@ -155,7 +163,7 @@ const renew = ({ path, names }: OldCopy): MachineChange =>
     ...names.map(({ name, address }) => `${address} ${name}`),
   );
 
-export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromFacts({
+export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromShellProbes({
   name: 'names in running containers',
   on: 'named',
   before: 'change',

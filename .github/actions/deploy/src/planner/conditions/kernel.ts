@@ -1,16 +1,16 @@
 import { shellQuote } from '../../base/shell-text.ts';
 import {
-  type Condition,
-  checkNumericFact,
-  commandChange,
-  conditionFromFacts,
-  type Fix,
+  automaticFix,
+  type ConditionFix,
+  conditionFromShellProbes,
+  type MachineCondition,
   manualFix,
-  safeFix,
+  numericProbeCheck,
+  runCommandChange,
 } from './condition.ts';
 
-export const sysctlFix = (name: string, value: string | number): Fix =>
-  safeFix(`Set ${name}, also for the time after a reboot`, [{ kind: 'setting', name, value: String(value) }]);
+export const sysctlFix = (name: string, value: string | number): ConditionFix =>
+  automaticFix(`Set ${name}, also for the time after a reboot`, [{ kind: 'setting', name, value: String(value) }]);
 
 /** Returns the probe command that prints the value of a sysctl on a machine. */
 export const readSysctlCommand = (name: string): string => `value /proc/sys/${name.replaceAll('.', '/')}`;
@@ -22,16 +22,21 @@ const AT_BOOT = '/etc/tmpfiles.d/starrocks.conf';
 type Range = readonly [least: number, most: number];
 
 /** Builds the condition that a sysctl is within a range. Its fix sets the lowest value of that range. */
-function sysctlCondition(sysctl: string, on: Condition['on'], [least, most]: Range, why: string): Condition {
+function sysctlCondition(
+  sysctl: string,
+  on: MachineCondition['on'],
+  [least, most]: Range,
+  why: string,
+): MachineCondition {
   const fact = (sysctl.split('.').at(-1) ?? '').replace('-', '_');
-  return conditionFromFacts({
+  return conditionFromShellProbes({
     name: sysctl,
     on,
     before: null,
     refuses: null,
     why,
     asks: { [fact]: readSysctlCommand(sysctl) },
-    wrong: checkNumericFact(
+    wrong: numericProbeCheck(
       fact,
       (value, { host }) => (value < least || value > most) && `${sysctl} is ${value} on ${host.address}, not ${least}.`,
     ),
@@ -42,23 +47,23 @@ function sysctlCondition(sysctl: string, on: Condition['on'], [least, most]: Ran
 const { POSITIVE_INFINITY: ANY } = Number;
 
 /** The conditions on kernel settings. The recommended values come from StarRocks' environment_configurations.md. */
-export const KERNEL_CONDITIONS: readonly Condition[] = [
-  conditionFromFacts({
+export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
+  conditionFromShellProbes({
     name: 'swap is off',
     on: 'nodes',
     before: 'add',
     refuses: null,
     asks: { swap_kib: `awk 'NR > 1 { sum += $3 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
-    wrong: checkNumericFact(
+    wrong: numericProbeCheck(
       'swap_kib',
       (size, { host }) => size > 0 && `${host.address} has ${Math.ceil(size / 1024)} MiB of swap.`,
     ),
     why: 'A node in swap may answer so late that the cluster counts it as dead.',
     fixAsks: { swap_used_kib: `awk 'NR > 1 { sum += $4 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
     fix: ({ answer }) => {
-      const fix = safeFix('Switch swap off, also in /etc/fstab', [
-        commandChange('swapoff', '-a'),
-        commandChange('sed', '-i', '/^[^#].*[[:blank:]]swap[[:blank:]]/s/^/#/', '/etc/fstab'),
+      const fix = automaticFix('Switch swap off, also in /etc/fstab', [
+        runCommandChange('swapoff', '-a'),
+        runCommandChange('sed', '-i', '/^[^#].*[[:blank:]]swap[[:blank:]]/s/^/#/', '/etc/fstab'),
         // systemd also finds swap by itself: zram, and partitions of that type once /etc/fstab names none.
         { kind: 'try', words: ['systemctl', 'mask', 'swap.target'] },
       ]);
@@ -77,7 +82,7 @@ export const KERNEL_CONDITIONS: readonly Condition[] = [
     ),
     before: 'add',
   },
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'transparent huge pages',
     on: 'nodes',
     before: 'add',
@@ -86,9 +91,9 @@ export const KERNEL_CONDITIONS: readonly Condition[] = [
     wrong: ({ huge_pages: seen }, { host }) =>
       seen.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
     why: 'They slow down how nodes get and free memory.',
-    fix: safeFix('Let programs choose whether they use transparent huge pages', [
+    fix: automaticFix('Let programs choose whether they use transparent huge pages', [
       { kind: 'write', path: AT_BOOT, lines: [`w ${HUGE_PAGES_FILE} - - - - madvise`] },
-      commandChange('systemd-tmpfiles', '--create', AT_BOOT),
+      runCommandChange('systemd-tmpfiles', '--create', AT_BOOT),
     ]),
   }),
   sysctlCondition('net.core.somaxconn', 'nodes', [1024, ANY], 'A busy node then loses new connections.'),
@@ -104,7 +109,7 @@ export const KERNEL_CONDITIONS: readonly Condition[] = [
     ...sysctlCondition('fs.nr_open', 'nodes', [1_048_576, ANY], 'Containers ask for 655350 open files.'),
     name: 'open files',
   },
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'SELinux',
     on: 'all',
     before: null,

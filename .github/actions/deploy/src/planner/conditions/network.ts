@@ -1,23 +1,23 @@
-import { hostPort, isIpv6, isNameAddress, syntheticHostName } from '#compiler/contract/address.ts';
-import type { ClusterJson, CompiledHost, ToolKind } from '#compiler/contract/cluster-json.ts';
+import { hostNameDerivedFromIp, hostPort, isHostNameRatherThanIp, isIpv6 } from '#compiler/contract/address.ts';
+import type { AuxiliaryServiceKind, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
 import { memoize } from '../world/memoize.ts';
-import { hasNoNodes, type Placements, placementsOf, portsOfHost } from '../world/placement.ts';
+import { hasNoNodes, portsOfHost, type ServicePlacements, servicePlacementsOf } from '../world/placement.ts';
 import { virtualIpOf } from '../world/virtual-ip.ts';
 import {
-  type Condition,
+  automaticFix,
+  type ConditionFix,
   type ConnectResult,
-  commandChange,
-  conditionFromFacts,
-  type Fix,
-  fixText,
+  conditionFromShellProbes,
+  formatFixAdvice,
   type MachineChange,
-  type MachineEvidence,
+  type MachineCheckInput,
+  type MachineCondition,
   manualFix,
-  safeFix,
+  runCommandChange,
 } from './condition.ts';
-import { resolvedAddresses } from './host-names.ts';
-import { addToEtcHosts, HOSTS_TEMPLATE_FACT } from './next-boot.ts';
+import { resolvedPeerIps } from './host-names.ts';
+import { addToEtcHosts, CLOUD_INIT_HOSTS_TEMPLATE_PROBE } from './next-boot.ts';
 
 /** Advice for an SSH server that forwards no ports: a sentence without its full stop. */
 export const ALLOW_FORWARDING_HINT =
@@ -32,7 +32,7 @@ export interface Route {
   readonly name: string;
 }
 
-export const routesTo = <Name extends string>(
+export const routesToPorts = <Name extends string>(
   ports: Readonly<Record<Name, number>>,
   from: string,
   to: string,
@@ -66,18 +66,18 @@ function nodeRoutes({ fe_ports }: ClusterJson, reached: readonly CompiledHost[])
       'rpc_port',
       ...(fe === null ? [] : (['edit_log_port', 'http_port'] as const)),
     ] as const;
-    return nextPeers(frontends, address).flatMap(to => routesTo(fe_ports, address, to.address, names));
+    return nextPeers(frontends, address).flatMap(to => routesToPorts(fe_ports, address, to.address, names));
   });
   const toBackends = frontends.slice(0, 1).flatMap(({ address: from }) => {
     const instances = backends.flatMap(({ address, be }) => be.map(({ ports }) => ({ address, ports })));
     return (['heartbeat_service_port', 'brpc_port', 'be_port'] as const)
-      .flatMap(name => instances.flatMap(({ address, ports }) => routesTo(ports, from, address, [name])))
+      .flatMap(name => instances.flatMap(({ address, ports }) => routesToPorts(ports, from, address, [name])))
       .filter(({ to }) => to !== from)
       .slice(0, TO_NODES);
   });
   const amongBackends = backends.flatMap(({ address: from }) =>
     nextPeers(backends, from).flatMap(({ address, be }) =>
-      be.slice(0, 1).flatMap(({ ports }) => routesTo(ports, from, address, ['brpc_port'])),
+      be.slice(0, 1).flatMap(({ ports }) => routesToPorts(ports, from, address, ['brpc_port'])),
     ),
   );
   const all = [...toFrontends, ...toBackends, ...amongBackends];
@@ -91,9 +91,12 @@ type RouteFinder = typeof nodeRoutes;
  * machines.
  */
 const fromTool =
-  (kind: ToolKind, find: (cluster: ClusterJson, places: Placements, from: string) => readonly Route[]): RouteFinder =>
+  (
+    kind: AuxiliaryServiceKind,
+    find: (cluster: ClusterJson, places: ServicePlacements, from: string) => readonly Route[],
+  ): RouteFinder =>
   (cluster, reached) => {
-    const places = placementsOf(reached);
+    const places = servicePlacementsOf(reached);
     const machines = places.tools.filter(({ service }) => service.kind === kind).map(({ host }) => host.address);
     return machines.flatMap(from =>
       find(cluster, places, from)
@@ -104,16 +107,16 @@ const fromTool =
 
 /** Lists the connections that Prometheus needs to scrape all FEs and BEs. */
 const scrapes = fromTool('prometheus', ({ fe_ports }, { frontends, backends }, from) => [
-  ...frontends.flatMap(({ host }) => routesTo(fe_ports, from, host.address, ['http_port'])),
-  ...backends.flatMap(({ host, service: { ports } }) => routesTo(ports, from, host.address, ['be_http_port'])),
+  ...frontends.flatMap(({ host }) => routesToPorts(fe_ports, from, host.address, ['http_port'])),
+  ...backends.flatMap(({ host, service: { ports } }) => routesToPorts(ports, from, host.address, ['be_http_port'])),
 ]);
 
 /** Lists the connections that HAProxy needs to forward clients to all FEs. */
 const sends = fromTool('haproxy', ({ fe_ports }, { frontends }, from) =>
-  frontends.flatMap(({ host }) => routesTo(fe_ports, from, host.address, ['query_port', 'http_port'])),
+  frontends.flatMap(({ host }) => routesToPorts(fe_ports, from, host.address, ['query_port', 'http_port'])),
 );
 
-type Fleet = MachineEvidence['fleet'];
+type Fleet = MachineCheckInput['fleet'];
 
 /** Limits the routes to machines that answered and are not in maintenance: a machine that is off is silent anyway. */
 const between = (find: RouteFinder): ((fleet: Fleet) => readonly Route[]) =>
@@ -137,12 +140,12 @@ const toFreeAddress = memoize((fleet: Fleet): readonly Route[] => {
   if (moving === null) return [];
   if ([...fleet.machines.values()].some(({ keepalived }) => keepalived?.address === moving.address)) return [];
   const ports = { port: moving.port, ssh: 22 };
-  return between(fromTool('keepalived', (_, __, from) => routesTo(ports, from, moving.address, ['port', 'ssh'])))(
+  return between(fromTool('keepalived', (_, __, from) => routesToPorts(ports, from, moving.address, ['port', 'ssh'])))(
     fleet,
   );
 });
 
-export const routesFromTools = (fleet: Fleet): readonly Route[] => [
+export const routesFromProxiesAndMonitoring = (fleet: Fleet): readonly Route[] => [
   ...scrapesBetween(fleet),
   ...sendsBetween(fleet),
   ...toFreeAddress(fleet),
@@ -159,7 +162,7 @@ export const describeBlockedRoute = ({ from, to, port, name }: Route): string =>
 
 /** One sentence for all connections from this machine that are blocked. */
 const blockedRoutesFrom =
-  (find: typeof routesBetweenNodes): Condition['wrong'] =>
+  (find: typeof routesBetweenNodes): MachineCondition['wrong'] =>
   ({ host, fleet, answer }) => {
     if (answer === undefined) return null;
     const shut = find(fleet).filter(
@@ -169,12 +172,12 @@ const blockedRoutesFrom =
     return targets !== '' && `${host.address} cannot reach ${targets}.`;
   };
 
-export const OPEN_PORTS_FIX: Fix = {
+export const OPEN_PORTS_FIX: ConditionFix = {
   todo: 'Open these ports between the machines, in their firewalls and in those of the network',
   command: '',
 };
 
-export const REACHES_OTHER_MACHINES: Condition = {
+export const REACHES_OTHER_MACHINES: MachineCondition = {
   name: 'reaches the other machines',
   on: 'nodes',
   before: 'start',
@@ -185,7 +188,7 @@ export const REACHES_OTHER_MACHINES: Condition = {
   fix: OPEN_PORTS_FIX,
 };
 
-const PROMETHEUS_REACHES_NODES: Condition = {
+const PROMETHEUS_REACHES_NODES: MachineCondition = {
   name: 'Prometheus reaches the nodes',
   on: 'all',
   before: 'change',
@@ -196,7 +199,7 @@ const PROMETHEUS_REACHES_NODES: Condition = {
   fix: OPEN_PORTS_FIX,
 };
 
-const HAPROXY_REACHES_FRONTENDS: Condition = {
+const HAPROXY_REACHES_FRONTENDS: MachineCondition = {
   name: 'HAProxy reaches the FEs',
   on: 'all',
   before: 'change',
@@ -207,7 +210,7 @@ const HAPROXY_REACHES_FRONTENDS: Condition = {
   fix: OPEN_PORTS_FIX,
 };
 
-const VIRTUAL_IP_IS_FREE: Condition = {
+const VIRTUAL_IP_IS_FREE: MachineCondition = {
   name: 'address of clients is free',
   on: 'all',
   before: 'change',
@@ -228,14 +231,14 @@ const VIRTUAL_IP_IS_FREE: Condition = {
 };
 
 /** Opens the ports of this machine to the other machines of the cluster, and to nobody else. */
-function openPorts(examined: MachineEvidence): MachineChange[] {
+function openPorts(examined: MachineCheckInput): MachineChange[] {
   const { host, fleet, answer } = examined;
   const ports = portsOfHost(host);
   const names = fleet.desired.hosts.map(({ address }) => address).filter(address => address !== host.address);
-  const others = resolvedAddresses(names, examined) ?? [];
+  const others = resolvedPeerIps(names, examined) ?? [];
   if (answer?.machine['firewall']?.includes('ufw'))
     return others.map(from =>
-      commandChange('ufw', 'allow', 'proto', 'tcp', 'from', from, 'to', 'any', 'port', ports.join(',')),
+      runCommandChange('ufw', 'allow', 'proto', 'tcp', 'from', from, 'to', 'any', 'port', ports.join(',')),
     );
   return others.flatMap(from => {
     const family = isIpv6(from) ? 'ipv6' : 'ipv4';
@@ -243,7 +246,7 @@ function openPorts(examined: MachineEvidence): MachineChange[] {
       port => `--add-rich-rule=rule family=${family} source address=${from} port port=${port} protocol=tcp accept`,
     );
     // A reload would drop the runtime-only rules of other programs.
-    return [commandChange('firewall-cmd', ...rules), commandChange('firewall-cmd', '--permanent', ...rules)];
+    return [runCommandChange('firewall-cmd', ...rules), runCommandChange('firewall-cmd', '--permanent', ...rules)];
   });
 }
 
@@ -255,7 +258,7 @@ export const SSH_FORWARDING_FIX = {
     "echo 'AllowTcpForwarding local' | sudo tee /etc/ssh/sshd_config.d/00-starrocks-ha.conf && sudo systemctl reload ssh || sudo systemctl reload sshd",
 };
 
-export const SSH_FORWARDS_PORTS: Condition = {
+export const SSH_FORWARDS_PORTS: MachineCondition = {
   name: 'SSH server forwards ports',
   on: 'all',
   before: 'anything',
@@ -271,16 +274,16 @@ export const SSH_FORWARDS_PORTS: Condition = {
 };
 
 /** Returns the error for a run that notices the missing forwarding only when it needs a port. */
-export const noForwardingError = (address: string): DeployError =>
+export const sshForwardingDisabledError = (address: string): DeployError =>
   new DeployError({
     code: 'E_SSH_CHANNEL',
     host: address,
     step: 'connect',
     message: `${forwardsNothing(address)} ${SSH_FORWARDS_PORTS.why}`,
-    hint: fixText(SSH_FORWARDING_FIX),
+    hint: formatFixAdvice(SSH_FORWARDING_FIX),
   });
 
-export const REVERSE_LOOKUP_ANSWERS = conditionFromFacts({
+export const REVERSE_DNS_RESPONDS = conditionFromShellProbes({
   name: 'reverse look-up of its own address',
   on: 'fe',
   before: 'start',
@@ -289,28 +292,28 @@ export const REVERSE_LOOKUP_ANSWERS = conditionFromFacts({
   wrong: ({ reverse_lookup: seen }, { host }) =>
     // A machine that is declared by host name passes, because its start script writes that name into /etc/hosts.
     seen === 'hangs' &&
-    !isNameAddress(host.address) &&
+    !isHostNameRatherThanIp(host.address) &&
     `A look-up of the name of ${host.address} there does not answer within 4 s.`,
   why: 'An FE looks up the name of its own address when it starts, and waits minutes for the answer.',
-  fixAsks: HOSTS_TEMPLATE_FACT,
+  fixAsks: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
   fix: examined =>
-    safeFix(
+    automaticFix(
       'Add the address with a name to /etc/hosts on that machine, or fix its resolver',
-      addToEtcHosts(examined, [`${examined.host.address} ${syntheticHostName(examined.host.address)}`]),
+      addToEtcHosts(examined, [`${examined.host.address} ${hostNameDerivedFromIp(examined.host.address)}`]),
     ),
 });
 
 /** Name of a fact that the other machines supply: `yes` if one of them cannot reach this one, `no` if all can. */
-export const UNREACHABLE_FROM_PEERS_FACT = 'shut_out';
+export const UNREACHABLE_FROM_PEERS_PROBE_NAME = 'shut_out';
 
-export const NETWORK_CONDITIONS: readonly Condition[] = [
+export const NETWORK_CONDITIONS: readonly MachineCondition[] = [
   SSH_FORWARDS_PORTS,
-  REVERSE_LOOKUP_ANSWERS,
+  REVERSE_DNS_RESPONDS,
   REACHES_OTHER_MACHINES,
   PROMETHEUS_REACHES_NODES,
   HAPROXY_REACHES_FRONTENDS,
   VIRTUAL_IP_IS_FREE,
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'firewall',
     on: 'all',
     before: null,
@@ -320,11 +323,13 @@ export const NETWORK_CONDITIONS: readonly Condition[] = [
         'for one in firewalld ufw; do timeout 3 systemctl is-active --quiet "$one" 2>/dev/null && printf "%s " "$one"; done',
     },
     wrong: ({ firewall: seen }, { host, answer }) =>
-      seen !== '' && answer?.machine[UNREACHABLE_FROM_PEERS_FACT] !== 'no' && `${seen.trim()} runs on ${host.address}.`,
+      seen !== '' &&
+      answer?.machine[UNREACHABLE_FROM_PEERS_PROBE_NAME] !== 'no' &&
+      `${seen.trim()} runs on ${host.address}.`,
     why: 'It may block connections that nodes need.',
     fix: examined => {
-      const fix = safeFix('Open the ports of the cluster to its machines, in the firewall', openPorts(examined));
-      return examined.answer?.machine[UNREACHABLE_FROM_PEERS_FACT] === 'yes' ? fix : manualFix(fix);
+      const fix = automaticFix('Open the ports of the cluster to its machines, in the firewall', openPorts(examined));
+      return examined.answer?.machine[UNREACHABLE_FROM_PEERS_PROBE_NAME] === 'yes' ? fix : manualFix(fix);
     },
   }),
 ];

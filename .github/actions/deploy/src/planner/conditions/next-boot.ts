@@ -1,11 +1,11 @@
 import {
-  type Condition,
-  conditionFromFacts,
+  automaticFix,
+  conditionFromShellProbes,
   evaluateCondition,
   type MachineChange,
-  type MachineEvidence,
+  type MachineCheckInput,
+  type MachineCondition,
   SYSCTL_FILE,
-  safeFix,
 } from './condition.ts';
 import { KERNEL_CONDITIONS, readSysctlCommand } from './kernel.ts';
 import { PORT_CONDITIONS } from './ports.ts';
@@ -26,7 +26,7 @@ const lateSettings = (said: string): LateSetting[] =>
   }));
 
 /** Whether a kernel or port condition that holds now would fail once the next boot sets this sysctl value. */
-function breaks({ name, value }: LateSetting, examined: MachineEvidence): boolean {
+function breaks({ name, value }: LateSetting, examined: MachineCheckInput): boolean {
   const { machine = {}, reach = {} } = examined.answer ?? {};
   return [...KERNEL_CONDITIONS, ...PORT_CONDITIONS].some(condition => {
     const [fact] =
@@ -39,7 +39,7 @@ function breaks({ name, value }: LateSetting, examined: MachineEvidence): boolea
   });
 }
 
-const SETTINGS_STAY = conditionFromFacts({
+const SETTINGS_STAY = conditionFromShellProbes({
   name: 'settings outlast the next boot',
   on: 'all',
   before: 'add',
@@ -57,20 +57,20 @@ const SETTINGS_STAY = conditionFromFacts({
 });
 
 /** The probe that prints the path of cloud-init's template for /etc/hosts. `addToEtcHosts` needs its output. */
-export const HOSTS_TEMPLATE_FACT = { hosts_template: 'hosts_template' } as const;
+export const CLOUD_INIT_HOSTS_TEMPLATE_PROBE = { hosts_template: 'hosts_template' } as const;
 
-function addToTemplate({ answer }: MachineEvidence, lines: readonly string[]): MachineChange[] {
+function addToTemplate({ answer }: MachineCheckInput, lines: readonly string[]): MachineChange[] {
   const path = answer?.machine['hosts_template'] ?? '';
   return path.startsWith('/') ? [{ kind: 'add', path, lines }] : [];
 }
 
 /** Returns the changes that add these lines to /etc/hosts, and to the template from which cloud-init may rebuild it. */
-export const addToEtcHosts = (examined: MachineEvidence, lines: readonly string[]): MachineChange[] =>
+export const addToEtcHosts = (examined: MachineCheckInput, lines: readonly string[]): MachineChange[] =>
   lines.length === 0 ? [] : [{ kind: 'add', path: '/etc/hosts', lines }, ...addToTemplate(examined, lines)];
 
 const passingLines = (said = ''): string[] => said.split(';').filter(line => line !== '');
 
-const NAMES_STAY = conditionFromFacts({
+const NAMES_STAY = conditionFromShellProbes({
   name: 'names outlast the next boot',
   on: 'all',
   before: 'reboot',
@@ -82,13 +82,13 @@ const NAMES_STAY = conditionFromFacts({
     return names.length > 0 && seen;
   },
   why: 'The nodes there look up these names.',
-  fixAsks: HOSTS_TEMPLATE_FACT,
+  fixAsks: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
   fix: examined =>
-    safeFix(
+    automaticFix(
       "Write their lines also into cloud-init's template of /etc/hosts, in /etc/cloud/templates",
       addToTemplate(examined, passingLines(examined.answer?.machine['passing_lines'])),
     ),
 });
 
 /** Conditions about settings that are right now, but that the next boot would undo. */
-export const NEXT_BOOT_CONDITIONS: readonly Condition[] = [SETTINGS_STAY, NAMES_STAY];
+export const SURVIVES_REBOOT_CONDITIONS: readonly MachineCondition[] = [SETTINGS_STAY, NAMES_STAY];

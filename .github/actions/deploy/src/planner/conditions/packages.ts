@@ -1,4 +1,4 @@
-import { commandChange, type MachineChange, type MachineEvidence } from './condition.ts';
+import { type MachineChange, type MachineCheckInput, runCommandChange } from './condition.ts';
 
 /**
  * The install command of each family of distributions. The first pattern that matches ID or ID_LIKE of os-release wins.
@@ -11,10 +11,10 @@ const MANAGERS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\balpine\b/, ['apk', 'add']],
 ];
 
-const factOf = ({ answer }: MachineEvidence, name: string): string => answer?.machine[name] ?? '';
+const factOf = ({ answer }: MachineCheckInput, name: string): string => answer?.machine[name] ?? '';
 
 /** Returns ID, ID_LIKE and VERSION_ID from the machine's /etc/os-release, such as `ubuntu debian 24.04`. */
-const systemOf = (examined: MachineEvidence): string => factOf(examined, 'system');
+const systemOf = (examined: MachineCheckInput): string => factOf(examined, 'system');
 
 /** Updates the package lists, which a new machine lacks. A failure is ignored: one broken repository does no harm. */
 const UPDATE: MachineChange = { kind: 'try', words: ['apt-get', 'update'] };
@@ -23,10 +23,10 @@ const UPDATE: MachineChange = { kind: 'try', words: ['apt-get', 'update'] };
  * Returns the changes that install these packages; [] if the distribution is unknown. The packages must have the same
  * names on every distribution.
  */
-export function installPackages(examined: MachineEvidence, ...packages: readonly string[]): MachineChange[] {
+export function installPackages(examined: MachineCheckInput, ...packages: readonly string[]): MachineChange[] {
   const manager = MANAGERS.find(([name]) => name.test(systemOf(examined)))?.[1];
   if (manager === undefined) return [];
-  return [...(manager[0] === 'apt-get' ? [UPDATE] : []), commandChange(...manager, ...packages)];
+  return [...(manager[0] === 'apt-get' ? [UPDATE] : []), runCommandChange(...manager, ...packages)];
 }
 
 export const DOCKER_INSTALL_URL = 'https://docs.docker.com/engine/install/';
@@ -35,7 +35,7 @@ export const DOCKER_INSTALL_URL = 'https://docs.docker.com/engine/install/';
  * Returns the distribution's own packages for Compose v2; null if it has none. Debian has v2 since release 13, under
  * the name that v1 had. Its `docker` command is a separate package, which apt skips if recommended packages are off.
  */
-function ownCompose(examined: MachineEvidence): readonly string[] | null {
+function ownCompose(examined: MachineCheckInput): readonly string[] | null {
   const system = systemOf(examined);
   if (/^ubuntu\b/.test(system)) return ['docker-compose-v2'];
   return Number(/^debian (\d+)/.exec(system)?.[1] ?? 0) >= 13 ? ['docker-compose', 'docker-cli'] : null;
@@ -59,9 +59,9 @@ function repository(system: string): MachineChange[] {
     ];
     return [
       UPDATE,
-      commandChange('apt-get', 'install', '-y', 'ca-certificates', 'curl'),
-      commandChange('install', '-d', '/etc/apt/keyrings'),
-      commandChange('curl', '-fsSL', '-o', key, `${REPOSITORY}/debian/gpg`),
+      runCommandChange('apt-get', 'install', '-y', 'ca-certificates', 'curl'),
+      runCommandChange('install', '-d', '/etc/apt/keyrings'),
+      runCommandChange('curl', '-fsSL', '-o', key, `${REPOSITORY}/debian/gpg`),
       { kind: 'write', path: '/etc/apt/sources.list.d/docker.sources', lines: source },
     ];
   }
@@ -69,14 +69,14 @@ function repository(system: string): MachineChange[] {
   if (family === undefined) return [];
   const name = family === 'fedora' || family === 'rhel' ? family : 'centos';
   return [
-    commandChange('curl', '-fsSL', '-o', '/etc/yum.repos.d/docker-ce.repo', `${REPOSITORY}/${name}/docker-ce.repo`),
+    runCommandChange('curl', '-fsSL', '-o', '/etc/yum.repos.d/docker-ce.repo', `${REPOSITORY}/${name}/docker-ce.repo`),
   ];
 }
 
-export const START_DOCKER: MachineChange = commandChange('systemctl', 'enable', '--now', 'docker');
+export const START_DOCKER: MachineChange = runCommandChange('systemctl', 'enable', '--now', 'docker');
 
 /** Returns the changes that install Docker Engine with Compose v2 and start it; [] if the distribution is unknown. */
-export function installDocker(examined: MachineEvidence): {
+export function installDocker(examined: MachineCheckInput): {
   readonly from: string;
   readonly changes: readonly MachineChange[];
 } {
@@ -91,7 +91,7 @@ export function installDocker(examined: MachineEvidence): {
 }
 
 /** Returns the words that follow "Install Docker Engine …" in the advice, where `doctor --fix` cannot install it. */
-export const manualDockerAdvice = (examined: MachineEvidence): string =>
+export const manualDockerAdvice = (examined: MachineCheckInput): string =>
   systemOf(examined) === ''
     ? `: ${DOCKER_INSTALL_URL}`
     : ` by hand: \`doctor --fix\` does that only on Debian from 11 on, Ubuntu, Fedora, RHEL, CentOS, Rocky Linux and AlmaLinux. Take the packages of the distribution, or follow ${DOCKER_INSTALL_URL}`;
@@ -100,7 +100,7 @@ export const manualDockerAdvice = (examined: MachineEvidence): string =>
  * Returns the changes that install Compose from the same source as the Docker engine, because a distribution's packages
  * and Docker's own do not mix; [] if no such package is known.
  */
-export function installCompose(examined: MachineEvidence): MachineChange[] {
+export function installCompose(examined: MachineCheckInput): MachineChange[] {
   const engine = factOf(examined, 'docker_package');
   if (engine === 'docker-ce') return installPackages(examined, 'docker-compose-plugin');
   const own = engine === 'docker.io' ? ownCompose(examined) : null;
@@ -108,10 +108,10 @@ export function installCompose(examined: MachineEvidence): MachineChange[] {
 }
 
 /** Returns the changes that start an NTP client. Installs chrony if there is none; Fedora's family calls it chronyd. */
-export function enableTimeSync(examined: MachineEvidence): MachineChange[] {
+export function enableTimeSync(examined: MachineCheckInput): MachineChange[] {
   const client = factOf(examined, 'ntp_client');
-  if (client === 'off') return [commandChange('timedatectl', 'set-ntp', 'true')];
+  if (client === 'off') return [runCommandChange('timedatectl', 'set-ntp', 'true')];
   const installed = client === 'on' ? [] : installPackages(examined, 'chrony');
   const service = /\b(?:debian|ubuntu)\b/.test(systemOf(examined)) ? 'chrony' : 'chronyd';
-  return installed.length === 0 ? [] : [...installed, commandChange('systemctl', 'enable', '--now', service)];
+  return installed.length === 0 ? [] : [...installed, runCommandChange('systemctl', 'enable', '--now', service)];
 }

@@ -1,7 +1,7 @@
-import type { BeService, ClusterJson, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
+import type { AuxiliaryService, BeService, ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
 import { allServicesOf, openedPorts, portsOfHost } from '../world/placement.ts';
 import type { ObservedMachine, PortListener } from '../world/world.ts';
-import { type Condition, conditionFromFacts, type MachineEvidence } from './condition.ts';
+import { conditionFromShellProbes, type MachineCheckInput, type MachineCondition } from './condition.ts';
 import { readSysctlCommand, sysctlFix } from './kernel.ts';
 
 /** Whether nothing of this cluster was ever started on the machine, so that `npm run ports` may give it other ports. */
@@ -11,14 +11,14 @@ export const isUndeployedMachine = (
 ): boolean => marker?.cluster !== cluster && containers.length + by_hand.length === 0;
 
 interface Taken {
-  readonly service: FeService | BeService | ToolService;
+  readonly service: FeService | BeService | AuxiliaryService;
   /** StarRocks' name of the port. */
   readonly name: string;
   readonly listener: PortListener;
 }
 
 /** Ports of the machine's services that another program uses. */
-const taken = ({ host, machine }: MachineEvidence): Taken[] =>
+const taken = ({ host, machine }: MachineCheckInput): Taken[] =>
   allServicesOf(host).flatMap(service =>
     Object.entries(openedPorts(service)).flatMap(([name, port]) => {
       const listener = machine.listeners.find(one => one.port === port && one.service === null);
@@ -27,7 +27,10 @@ const taken = ({ host, machine }: MachineEvidence): Taken[] =>
   );
 
 /** Returns the words that follow "Stop that program" in the advice: how to use another port instead, if possible. */
-function otherPortAdvice({ service, name }: Taken, { machine, fleet: { desired, machines } }: MachineEvidence): string {
+function otherPortAdvice(
+  { service, name }: Taken,
+  { machine, fleet: { desired, machines } }: MachineCheckInput,
+): string {
   if ('port' in service) return '';
   if (!(name in service.ports)) return `, or write another port into \`${service.kind}_conf\``;
   // All FEs share their ports, so these can change only while no FE is deployed.
@@ -43,7 +46,7 @@ function otherPortAdvice({ service, name }: Taken, { machine, fleet: { desired, 
   return ', or write `fe: none` at this host: all FEs use the same ports, and those that are deployed keep theirs';
 }
 
-export const PORTS_ARE_FREE: Condition = {
+export const PORTS_ARE_FREE: MachineCondition = {
   name: 'ports are free',
   on: 'all',
   before: 'anything',
@@ -70,7 +73,7 @@ export const PORTS_ARE_FREE: Condition = {
 };
 
 /** Ports of this machine's services that Linux may give to outgoing connections. */
-function portsInEphemeralRange({ host }: MachineEvidence, range: string, reserved: string): number[] {
+function portsInEphemeralRange({ host }: MachineCheckInput, range: string, reserved: string): number[] {
   const [first = 0, last = 0] = range.split(/\s+/).map(Number);
   const kept = reserved
     .split(',')
@@ -81,9 +84,9 @@ function portsInEphemeralRange({ host }: MachineEvidence, range: string, reserve
   );
 }
 
-export const PORT_CONDITIONS: readonly Condition[] = [
+export const PORT_CONDITIONS: readonly MachineCondition[] = [
   PORTS_ARE_FREE,
-  conditionFromFacts({
+  conditionFromShellProbes({
     name: 'ports are not given to clients',
     on: 'all',
     before: 'add',

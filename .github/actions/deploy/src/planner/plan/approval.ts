@@ -36,7 +36,10 @@ const sha256 = (value: unknown): string => createHash('sha256').update(JSON.stri
  */
 export const desiredStateDigest = (desired: ClusterJson): string => sha256(desired);
 
-export const approvalOf = (desired: ClusterJson, { waves, digest }: { readonly digest: string } & Waves): Approval => ({
+export const approvalForPlan = (
+  desired: ClusterJson,
+  { waves, digest }: { readonly digest: string } & Waves,
+): Approval => ({
   format: 1,
   tree: desiredStateDigest(desired),
   digest,

@@ -1,8 +1,8 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { capitalize } from '#compiler/diagnostics/wording.ts';
-import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
+import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { whyCannotBlacklist } from '../rules/blacklist.ts';
-import { blacklistOf } from '../world/blacklists.ts';
+import { blacklistOfFrontend } from '../world/blacklists.ts';
 import {
   allBackends,
   allFrontends,
@@ -18,10 +18,10 @@ import { runsReleaseAtLeast } from '../world/graceful-exit.ts';
 import type { Operation } from '../world/operation.ts';
 import { isVoter } from '../world/rows.ts';
 import { stoppedNodes } from '../world/step.ts';
-import type { Plan, Wave } from './plan.ts';
+import type { ParallelStepWave, Plan } from './plan.ts';
 
 /** The nodes that are down during a wave, and the quorum and replicas that remain. */
-export interface WaveImpact {
+export interface WaveAvailabilityImpact {
   /** `address/service` of each node that is down. */
   readonly down: readonly string[];
   /** Followers that stay up, how many a majority needs, and how many there are; null before a cluster exists. */
@@ -40,10 +40,12 @@ export interface WaveImpact {
 }
 
 /** Returns one impact for each wave, computed from the world at the start of that wave. */
-export const waveImpacts = (desired: ClusterJson, { waves }: Pick<Plan, 'waves'>): WaveImpact[] =>
-  waves.map(wave => impactOfWave(readOnlyView(desired, wave.meets), wave));
+export const availabilityImpactPerWave = (
+  desired: ClusterJson,
+  { waves }: Pick<Plan, 'waves'>,
+): WaveAvailabilityImpact[] => waves.map(wave => impactOfWave(readOnlyView(desired, wave.meets), wave));
 
-function impactOfWave(v: ClusterView, wave: Wave): WaveImpact {
+function impactOfWave(v: ClusterView, wave: ParallelStepWave): WaveAvailabilityImpact {
   const operations = wave.steps.flatMap(step => step.operations);
   const stops = stoppedNodes(operations);
   // The cluster does not miss a BE that holds no tablets.
@@ -109,8 +111,8 @@ function worstLeft(all: number, holding: readonly BeNode[], away: readonly BeNod
  * @param then replicas that remain in the worst case after one more machine fails
  */
 function nextFailure(
-  quorum: NonNullable<WaveImpact['quorum']>,
-  { away, allowed, left, all }: NonNullable<WaveImpact['replicas']>,
+  quorum: NonNullable<WaveAvailabilityImpact['quorum']>,
+  { away, allowed, left, all }: NonNullable<WaveAvailabilityImpact['replicas']>,
   then: number,
 ): string | null {
   const leaderless = quorum.up < quorum.needed;
@@ -161,16 +163,16 @@ function cutOffWrites(v: ClusterView, node: BeNode): string[] {
   if (why !== null) return [`Writes can fail when a BE stops. It does not leave first, because ${why}.`];
   if (v.world.blacklists === undefined) return [];
   const unread = allFrontends(v).filter(
-    fe => fe.row?.alive === true && fe.answers !== false && blacklistOf(v.world, fe.host.address) === null,
+    fe => fe.row?.alive === true && fe.answers !== false && blacklistOfFrontend(v.world, fe.host.address) === null,
   );
   return [
     ...unread.map(
       ({ host }) => `Writes through the FE ${host.address} can fail when a BE stops: this run cannot ask that FE.`,
     ),
-    ...(runsReleaseAtLeast(node, FIRST_RELEASE_WITH.beAwaitsHeartbeat)
+    ...(runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat)
       ? []
       : [
-          `Before StarRocks ${FIRST_RELEASE_WITH.beAwaitsHeartbeat}, a BE stops before the leader knows: writes can pause or fail then.`,
+          `Before StarRocks ${FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat}, a BE stops before the leader knows: writes can pause or fail then.`,
         ]),
   ];
 }

@@ -1,5 +1,5 @@
 import type { PlannerIntent } from '../../base/verbs.ts';
-import { adoptContainers, refuseMismatchedContainers } from '../rules/adopt.ts';
+import { adoptContainers, refuseAdoptingMismatchedContainers } from '../rules/adopt.ts';
 import { unblacklistAfterFailure, unblacklistHealthyBackends } from '../rules/blacklist.ts';
 import {
   addBackends,
@@ -13,14 +13,14 @@ import {
   awaitLeaderIfBalancingOff,
   awaitLeaderIfFrontendRuns,
   bootstrapNewCluster,
-  coldStart,
-  moveAsidePartialFounderMetadata,
-  refuseLostMajority,
+  coldStartFollowers,
+  moveAsideFailedBootstrapMetadata,
+  refuseIfMetadataMajorityLost,
 } from '../rules/leader.ts';
 import {
   awaitDrains,
   cancelDrains,
-  changeRoles,
+  changeFrontendRoles,
   drainBackends,
   removeBackends,
   removeDeadBackends,
@@ -29,22 +29,27 @@ import {
   removeLeftoverContainers,
   replaceLostBackends,
 } from '../rules/leave.ts';
-import { giveUpLostDisks, stopBackendWithoutData } from '../rules/lost-disks.ts';
+import { acceptLossOfBackendDisks, stopBackendThatLostData } from '../rules/lost-disks.ts';
 import { copyBackendData, renameOldDataFolders } from '../rules/move-data.ts';
 import { updateBackendAddresses } from '../rules/new-address.ts';
 import { uploadFilesAndPullImages } from '../rules/prepare.ts';
 import {
+  markMachinesForReboot,
   markRebootsDone,
-  planReboots,
   rebootNextMachine,
   refuseReboot,
   startRebootedBackends,
   startRebootedFrontends,
 } from '../rules/reboot.ts';
-import { deployRefusals, repairRefusals, singleMachineProblems, withoutBlockedMachines } from '../rules/refusals.ts';
+import {
+  deployRefusals,
+  deselectMachinesWithProblems,
+  problemsOfSkippedMachines,
+  repairRefusals,
+} from '../rules/refusals.ts';
 import {
   dropUndeclaredMembers,
-  refuseRenamedNodes,
+  refuseNodesRegisteredByHostName,
   registerBackends,
   startExistingBeContainers,
   startExistingFeContainers,
@@ -52,11 +57,11 @@ import {
 } from '../rules/repair.ts';
 import {
   drainBackendsBlockingRestarts,
-  restartFrontendsBeforeShrinking,
+  restartFrontendsBeforeRemovingOne,
   restartSelectedNodes,
   rollingRestart,
 } from '../rules/rolling-restart.ts';
-import { firstDecision, postpone, type Rule, refuseIfAny } from '../rules/rule.ts';
+import { firstDecisionOfRules, postponeChanges, type Rule, refuseIfAnyProblems } from '../rules/rule.ts';
 import {
   awaitBackends,
   awaitFirstHeartbeats,
@@ -66,7 +71,13 @@ import {
   startBackendsThatAreDown,
   startFrontendsThatAreDown,
 } from '../rules/start-nodes.ts';
-import { awaitProxies, awaitTools, refreshToolMachines, removeTools, startTools } from '../rules/tools.ts';
+import {
+  awaitProxies,
+  awaitProxiesAndMonitoring,
+  removeUndeclaredProxiesAndMonitoring,
+  startProxiesAndMonitoring,
+  updateFilesOnNodelessMachines,
+} from '../rules/tools.ts';
 import {
   checkpointMetadataAfterDowngrade,
   checkpointMetadataBeforeReleaseChange,
@@ -76,12 +87,12 @@ import {
   suspendBalancing,
 } from '../rules/upgrade.ts';
 import {
-  applyBySql,
   applyMemoryLimits,
-  postponeUnfixableDrift,
-  refreshFiles,
-  savePeerLists,
+  postponeUnfixableSettingDrift,
+  replaceFilesWithoutRestart,
+  saveFrontendPeerLists,
   skipDuringReleaseChange,
+  sqlReconcileRule,
 } from '../rules/without-restart.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import type { PlannerDecision } from '../world/step.ts';
@@ -93,10 +104,10 @@ import type { PlannerDecision } from '../world/step.ts';
  */
 export function decideNext(v: ClusterView): PlannerDecision {
   const { intent } = v.request;
-  const held = singleMachineProblems(v);
+  const held = problemsOfSkippedMachines(v);
   const after: readonly Rule[] =
-    held.length === 0 ? RULES_BY_INTENT[intent] : [() => postpone(held), ...RULES_BY_INTENT[intent]];
-  const decision = firstDecision(after, withoutBlockedMachines(v));
+    held.length === 0 ? RULES_BY_INTENT[intent] : [() => postponeChanges(held), ...RULES_BY_INTENT[intent]];
+  const decision = firstDecisionOfRules(after, deselectMachinesWithProblems(v));
   if (decision === null) return { kind: 'done' };
   const ends = intent === 'converge' && decision.kind === 'blocked' && decision.optional === true;
   return ends ? { kind: 'done', waiting: decision.problems } : decision;
@@ -104,20 +115,20 @@ export function decideNext(v: ClusterView): PlannerDecision {
 
 const CONVERGE: readonly Rule[] = [
   refuse,
-  stopBackendWithoutData,
+  stopBackendThatLostData,
   uploadFilesAndPullImages,
   // Rules for a cluster without a leader.
-  moveAsidePartialFounderMetadata,
+  moveAsideFailedBootstrapMetadata,
   bootstrapNewCluster,
-  refuseLostMajority,
-  coldStart,
+  refuseIfMetadataMajorityLost,
+  coldStartFollowers,
   awaitLeader,
   // Rules that need a leader.
   unblacklistHealthyBackends,
-  applyBySql('password'),
-  applyBySql('volume'),
+  sqlReconcileRule('password'),
+  sqlReconcileRule('volume'),
   // The deploy user is created after the storage volume, because it gets a database for `--check-writes`.
-  applyBySql('user'),
+  sqlReconcileRule('user'),
   updateBackendAddresses,
   cancelDrains,
   moveAsideUnusableMetadata,
@@ -129,18 +140,18 @@ const CONVERGE: readonly Rule[] = [
   applyMemoryLimits,
   addNodes,
   replaceLostBackends,
-  giveUpLostDisks,
+  acceptLossOfBackendDisks,
   startBackendsThatAreDown,
   addBackends,
   awaitBackends,
   renameOldDataFolders,
   removeDeadFrontends,
-  skipDuringReleaseChange(applyBySql('set')),
-  restartFrontendsBeforeShrinking,
-  changeRoles,
+  skipDuringReleaseChange(sqlReconcileRule('set')),
+  restartFrontendsBeforeRemovingOne,
+  changeFrontendRoles,
   removeLeftoverContainers,
   removeFrontends,
-  applyBySql('label'),
+  sqlReconcileRule('label'),
   removeDeadBackends,
   checkpointMetadataBeforeReleaseChange,
   saveBalancingSettings,
@@ -151,18 +162,18 @@ const CONVERGE: readonly Rule[] = [
   drainBackendsBlockingRestarts,
   copyBackendData,
   rollingRestart,
-  refreshFiles,
-  savePeerLists,
-  postponeUnfixableDrift,
+  replaceFilesWithoutRestart,
+  saveFrontendPeerLists,
+  postponeUnfixableSettingDrift,
   // Set global variables after the restarts, because a variable may exist only in the new release.
-  skipDuringReleaseChange(applyBySql('variables')),
+  skipDuringReleaseChange(sqlReconcileRule('variables')),
   removeBackends,
   drainBackends,
   // Proxies and monitoring come after the nodes, because the cluster works without them.
-  startTools,
-  refreshToolMachines,
-  awaitTools,
-  removeTools,
+  startProxiesAndMonitoring,
+  updateFilesOnNodelessMachines,
+  awaitProxiesAndMonitoring,
+  removeUndeclaredProxiesAndMonitoring,
   awaitDrains,
 ];
 
@@ -173,13 +184,13 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   register: [
     refuseUnsafe,
     awaitLeader,
-    refuseRenamedNodes,
+    refuseNodesRegisteredByHostName,
     awaitFirstHeartbeats,
     registerFrontends,
     updateBackendAddresses,
     registerBackends,
   ],
-  drop: [refuseUnsafe, awaitLeader, refuseRenamedNodes, dropUndeclaredMembers],
+  drop: [refuseUnsafe, awaitLeader, refuseNodesRegisteredByHostName, dropUndeclaredMembers],
   stop: [refuseUnsafe, stopSelectedNodes],
   start: [
     refuseUnsafe,
@@ -189,12 +200,12 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     unblacklistHealthyBackends,
     awaitStartedNodes,
   ],
-  adopt: [refuseUnsafe, refuseMismatchedContainers, uploadFilesAndPullImages, adoptContainers],
+  adopt: [refuseUnsafe, refuseAdoptingMismatchedContainers, uploadFilesAndPullImages, adoptContainers],
   rebalance: [awaitLeaderIfBalancingOff, restoreBalancing, unblacklistAfterFailure],
   reboot: [
     refuseUnsafe,
     refuseReboot,
-    planReboots,
+    markMachinesForReboot,
     startRebootedFrontends,
     awaitLeader,
     startRebootedBackends,
@@ -208,9 +219,9 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
 };
 
 function refuse(v: ClusterView): PlannerDecision | null {
-  return refuseIfAny(deployRefusals(v));
+  return refuseIfAnyProblems(deployRefusals(v));
 }
 
 function refuseUnsafe(v: ClusterView): PlannerDecision | null {
-  return refuseIfAny(repairRefusals(v));
+  return refuseIfAnyProblems(repairRefusals(v));
 }

@@ -1,31 +1,44 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
-import { unblacklistWaveFor } from '../rules/blacklist.ts';
-import { STOP_WITHOUT_DATA_TITLE } from '../rules/lost-disks.ts';
-import { withoutBlockedMachines } from '../rules/refusals.ts';
+import { unblacklistWaveAfterSteps } from '../rules/blacklist.ts';
+import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/lost-disks.ts';
+import { deselectMachinesWithProblems } from '../rules/refusals.ts';
 import { restartNextBackends } from '../rules/rolling-restart.ts';
-import { needsCanaryBackend, restartWithNewRelease } from '../rules/upgrade.ts';
-import { needsMemoryOfDrainingBackend } from '../rules/without-restart.ts';
+import { needsCanaryBackend, restartWithDeclaredVersion } from '../rules/upgrade.ts';
+import { mustWaitForFreedMemory } from '../rules/without-restart.ts';
 import { withHealthyContainers, worldAfterHeartbeats, worldAfterWait } from '../world/cluster-model.ts';
 import {
   type BeNode,
   buildView,
   type ClusterView,
-  initialRunMemory,
+  initialRunProgress,
   isNodeUp,
   needsNewContainerDefinition,
   type RunRequest,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
-import { afterOperation, afterOperations, type Operation } from '../world/operation.ts';
+import { type Operation, worldAfterOperation, worldAfterOperations } from '../world/operation.ts';
 import { allServicesOf } from '../world/placement.ts';
-import { asFailure, failuresAmong, type PlannerDecision, type PostponedChange, type Step } from '../world/step.ts';
-import { type BackendRow, type Known, known, nodeKey, type ObservedMachine, type World } from '../world/world.ts';
+import {
+  asFailingPostponedChange,
+  failuresAmongPostponedChanges,
+  type PlannerDecision,
+  type PostponedChange,
+  type Step,
+} from '../world/step.ts';
+import {
+  type BackendRow,
+  type KnownOrUnknown,
+  knownValue,
+  nodeKey,
+  type ObservedMachine,
+  type World,
+} from '../world/world.ts';
 import { planDigest } from './approval.ts';
 import { decideNext } from './next.ts';
 
-export interface Wave {
+export interface ParallelStepWave {
   readonly title: string;
   readonly steps: readonly Step[];
   /** The expected state of the cluster when these steps start, if all earlier steps succeed. */
@@ -36,7 +49,7 @@ export interface Wave {
 
 /** Everything that a run would do if every operation succeeded. */
 export interface Plan {
-  readonly waves: readonly Wave[];
+  readonly waves: readonly ParallelStepWave[];
   /** Reasons why the plan cannot run, or cannot finish; [] if it can. */
   readonly problems: readonly Problem[];
   /** Changes that are left for a later run, each with the reason and with what would allow it. */
@@ -68,7 +81,7 @@ export function makePlan(desired: ClusterJson, world: World, request: RunRequest
   const { waves, end } = isIdle ? { waves: [], end: world } : unfolded;
   const touched = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
   // The plan cannot see past a wait that only the live cluster can end, so the run may touch any reachable machine.
-  const broken = new Set(failuresAmong(waiting).map(({ host }) => host));
+  const broken = new Set(failuresAmongPostponedChanges(waiting).map(({ host }) => host));
   const may = (address: string) =>
     touched.has(address) || (open && world.hosts[address]?.known === true && !broken.has(address));
   const leaving = world.leaving.map(host => host.address);
@@ -83,19 +96,19 @@ type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean };
  * refusal would prevent the run, but that stop is urgent.
  */
 const withUrgentStop = (plan: SimulatedRun): SimulatedRun =>
-  plan.waves.some(({ title }) => title === STOP_WITHOUT_DATA_TITLE)
-    ? { ...plan, problems: [], waiting: [...plan.waiting, ...plan.problems.map(asFailure)] }
+  plan.waves.some(({ title }) => title === STOP_DATA_LOSS_BACKEND_TITLE)
+    ? { ...plan, problems: [], waiting: [...plan.waiting, ...plan.problems.map(asFailingPostponedChange)] }
     : plan;
 
-const isPreparation = ({ steps }: Wave): boolean => steps.every(({ action }) => action === 'prepare');
+const isPreparation = ({ steps }: ParallelStepWave): boolean => steps.every(({ action }) => action === 'prepare');
 
 /**
  * Simulates a run, and returns its groups of parallel steps (waves) and the final state. `open` is true in the result
  * if the simulation stopped at a wait whose outcome only the live cluster can tell.
  */
 export function simulateRun(desired: ClusterJson, world: World, request: RunRequest): SimulatedRun {
-  const waves: Wave[] = [];
-  const memory = initialRunMemory(world);
+  const waves: ParallelStepWave[] = [];
+  const memory = initialRunProgress(world);
   let problems: readonly Problem[] = [];
   let waiting: readonly PostponedChange[] = [];
   let open = false;
@@ -131,13 +144,13 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
     // Steps after a drain are left to a later run. Optional steps are not, because they run before the wait for the
     // drain.
     const later = draining && decision.optional !== true;
-    const all = planBackendRollout(withoutBlockedMachines(v), decision);
+    const all = planBackendRollout(deselectMachinesWithProblems(v), decision);
     for (const { title, steps, meets } of all?.waves ?? [{ ...decision, meets: at }])
       waves.push({ title, steps, meets, ...(later ? { later } : {}) });
     draining ||= decision.steps.some(step => step.action === 'drain');
     if (waves.length > limit) throw new Error(`the plan does not end: ${decision.title}`);
     const operations = decision.steps.flatMap(step => step.operations);
-    at = all?.end ?? afterOperations(operations, desired, at, memory);
+    at = all?.end ?? worldAfterOperations(operations, desired, at, memory);
   }
   return { waves, problems, waiting, open, draining, waits, end: at };
 }
@@ -157,16 +170,12 @@ interface Rollout {
 function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null {
   const differ = v.backends.filter(needsNewContainerDefinition);
   if (v.request.intent !== 'converge' || needsCanaryBackend(v)) return null;
-  if (
-    differ.some(
-      node => pendingDataMoves(node.service, node.machine).length > 0 || needsMemoryOfDrainingBackend(v, node),
-    )
-  )
+  if (differ.some(node => pendingDataMoves(node.service, node.machine).length > 0 || mustWaitForFreedMemory(v, node)))
     return null;
   // The shortcut needs healthy BEs that are not draining: a draining BE would need its drain cancelled after its
   // restart.
   if (!differ.every(node => isNodeUp(node, v.memory) && node.row?.system_decommissioned === false)) return null;
-  if (!isDeepStrictEqual(restartNextBackends(v, differ, restartWithNewRelease(v)), first)) return null;
+  if (!isDeepStrictEqual(restartNextBackends(v, differ, restartWithDeclaredVersion(v)), first)) return null;
   const decisions = decisionsOver(v, differ);
   if (decisions === null) return null;
   const actions = new Set(decisions.flatMap(({ steps }) => steps.map(step => step.action)));
@@ -180,21 +189,21 @@ function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null
   const waves = decisions.map((decision, index) => {
     const meets = at;
     at = { ...at, hosts: hosts[index + 1] ?? {}, cluster: rowsAfter(decision, v, at, end) };
-    at = statementsOf(decision).reduce((world, statement) => afterOperation(statement, v.desired, world), at);
+    at = statementsOf(decision).reduce((world, statement) => worldAfterOperation(statement, v.desired, world), at);
     return { ...decision, meets };
   });
   return { waves, end };
 }
 
 function decisionsOver(v: ClusterView, differ: readonly BeNode[]): readonly WaveDecision[] | null {
-  const roll = restartWithNewRelease(v);
+  const roll = restartWithDeclaredVersion(v);
   const decisions: WaveDecision[] = [];
   for (let left = differ; left.length > 0; ) {
     const decision = restartNextBackends(v, left, roll);
     if (decision?.kind !== 'wave') return null;
     decisions.push(decision);
     const done = keysOf(decision);
-    const readmission = unblacklistWaveFor(decision.steps, left);
+    const readmission = unblacklistWaveAfterSteps(decision.steps, left);
     if (readmission?.kind === 'wave') decisions.push(readmission);
     left = left.filter(node => !done.has(node.key));
   }
@@ -232,10 +241,11 @@ function hostsAfter({ steps }: WaveDecision, { desired, world }: ClusterView, be
   for (const { host, operations } of steps) {
     const address = host ?? '';
     for (const operation of operations) {
-      // Pass only this machine, because `afterOperation` copies the record of all machines that it is given.
-      const alone = { ...world, hosts: { [address]: hosts[address] as Known<ObservedMachine> } };
-      const machine = afterOperation(operation, desired, alone).hosts[address];
-      if (machine?.known === true) hosts[address] = known(withHealthyContainers(machine.value, address, world.answers));
+      // Pass only this machine, because `worldAfterOperation` copies the record of all machines that it is given.
+      const alone = { ...world, hosts: { [address]: hosts[address] as KnownOrUnknown<ObservedMachine> } };
+      const machine = worldAfterOperation(operation, desired, alone).hosts[address];
+      if (machine?.known === true)
+        hosts[address] = knownValue(withHealthyContainers(machine.value, address, world.answers));
     }
   }
   return hosts;
@@ -247,5 +257,5 @@ function rowsAfter(decision: WaveDecision, v: ClusterView, { cluster }: World, e
   const keys = keysOf(decision);
   const done = new Set(v.backends.filter(node => keys.has(node.key)).map(node => node.row));
   const backends = cluster.value.backends.map((row, at) => (done.has(row) ? (rowsOf(end)[at] ?? row) : row));
-  return known({ ...cluster.value, backends });
+  return knownValue({ ...cluster.value, backends });
 }

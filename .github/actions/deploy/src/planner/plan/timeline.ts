@@ -1,7 +1,7 @@
 import { nodeKindOfService } from '#compiler/emit/kept-digests.ts';
 import type { Operation } from '../world/operation.ts';
 import { RESTART_ACTIONS, type Step, type StepAction } from '../world/step.ts';
-import type { Wave } from './plan.ts';
+import type { ParallelStepWave } from './plan.ts';
 
 /** The expected time of one step, in seconds after the start of the plan. */
 export interface TimelineBar {
@@ -98,7 +98,7 @@ export const expectedSeconds = ({
   );
 
 /** When each step is expected to run. The steps of a wave start together, after the previous wave. */
-export function planTimeline(waves: readonly Pick<Wave, 'steps' | 'later'>[]): TimelineBar[] {
+export function planTimeline(waves: readonly Pick<ParallelStepWave, 'steps' | 'later'>[]): TimelineBar[] {
   let from = 0;
   return waves
     .filter(wave => !wave.later)

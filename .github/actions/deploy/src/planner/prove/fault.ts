@@ -7,10 +7,10 @@ import { withStoppedContainer } from '../world/machine-operations.ts';
 import {
   type BackendRow,
   type FrontendRow,
-  known,
+  knownValue,
   nodeKey,
   type ObservedMachine,
-  unknown,
+  unknownWithReason,
   type World,
 } from '../world/world.ts';
 
@@ -32,7 +32,7 @@ export type SimulatedFault =
  * A state in the simulation: `world` is what the planner observes, and `away` is the real state of the machines that
  * are down, which the planner cannot see.
  */
-export interface GroundTruth {
+export interface SimulatedClusterState {
   readonly world: World;
   readonly away: Readonly<Record<string, ObservedMachine>>;
   /** Unhealthy tablets before the run's first step; absent if the check does not need them. */
@@ -57,7 +57,7 @@ export function describeFault(fault: SimulatedFault): string {
 }
 
 /** Returns every fault that can happen in this world. */
-export function possibleFaults({ world }: GroundTruth): SimulatedFault[] {
+export function possibleFaults({ world }: SimulatedClusterState): SimulatedFault[] {
   const machines = Object.entries(world.hosts).flatMap(([host, answer]): SimulatedFault[] => {
     if (!answer.known) return [];
     const running = answer.value.containers.filter(one => one.state === 'running').map(one => one.service);
@@ -86,7 +86,11 @@ export function possibleFaults({ world }: GroundTruth): SimulatedFault[] {
   ];
 }
 
-export function injectFault(fault: SimulatedFault, desired: ClusterJson, truth: GroundTruth): GroundTruth {
+export function injectFault(
+  fault: SimulatedFault,
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+): SimulatedClusterState {
   switch (fault.kind) {
     case 'crash':
       return { ...truth, world: worldAfterHeartbeats(desired, exited(truth.world, fault.host, fault.service)) };
@@ -109,15 +113,15 @@ export function injectFault(fault: SimulatedFault, desired: ClusterJson, truth: 
 }
 
 /** Brings back all machines that were down. Their containers start on their own. */
-export function recoverMachines(desired: ClusterJson, { world, away }: GroundTruth): GroundTruth {
-  const hosts = Object.fromEntries(Object.entries(away).map(([host, machine]) => [host, known(machine)]));
+export function recoverMachines(desired: ClusterJson, { world, away }: SimulatedClusterState): SimulatedClusterState {
+  const hosts = Object.fromEntries(Object.entries(away).map(([host, machine]) => [host, knownValue(machine)]));
   return { world: worldAfterHeartbeats(desired, { ...world, hosts: { ...world.hosts, ...hosts } }), away: {} };
 }
 
 const exited = (world: World, host: string, service: string): World =>
   updateMachine(world, host, machine => withStoppedContainer(machine, service));
 
-function hostDown(host: string, desired: ClusterJson, { world, away }: GroundTruth): GroundTruth {
+function hostDown(host: string, desired: ClusterJson, { world, away }: SimulatedClusterState): SimulatedClusterState {
   const answer = world.hosts[host];
   if (answer?.known !== true) return { world, away };
   // The leader's rows must show the nodes dead, so their processes end before the machine becomes unreachable.
@@ -125,8 +129,8 @@ function hostDown(host: string, desired: ClusterJson, { world, away }: GroundTru
   for (const { service } of answer.value.containers) gone = exited(gone, host, service);
   const settled = worldAfterHeartbeats(desired, gone);
   const silent = Object.keys(settled.answers).filter(key => key.startsWith(`${host}/`));
-  const answers = Object.fromEntries(silent.map(key => [key, unknown('its machine does not answer')]));
-  const hosts = { ...settled.hosts, [host]: unknown('it does not answer') };
+  const answers = Object.fromEntries(silent.map(key => [key, unknownWithReason('its machine does not answer')]));
+  const hosts = { ...settled.hosts, [host]: unknownWithReason('it does not answer') };
   return {
     world: { ...settled, hosts, answers: { ...settled.answers, ...answers } },
     away: { ...away, [host]: answer.value },
@@ -147,7 +151,7 @@ function withoutRoom(world: World, desired: ClusterJson, host: string): World {
 const [LAST_BEAT, OTHERS_BEAT] = ['2026-01-01 00:00:00', '2026-01-01 00:01:00'];
 
 /** Whether the leader misses heartbeats of a node that is alive. In the simulation, this fault is always temporary. */
-export function anyNodeMissesHeartbeats({ world: { cluster } }: GroundTruth): boolean {
+export function anyNodeMissesHeartbeats({ world: { cluster } }: SimulatedClusterState): boolean {
   if (!cluster.known) return false;
   const { frontends, backends } = cluster.value;
   return [frontends, backends].some(rows => {
@@ -165,5 +169,5 @@ function withoutBeats(world: World, { host, port }: Extract<SimulatedFault, { ki
       : { ...row, last_heartbeat: row.host === host && at === port ? LAST_BEAT : OTHERS_BEAT };
   const frontends = rows.frontends.map(row => heard(row, row.edit_log_port));
   const backends = rows.backends.map(row => heard(row, row.heartbeat_port));
-  return { ...world, cluster: known({ ...rows, frontends, backends }) };
+  return { ...world, cluster: knownValue({ ...rows, frontends, backends }) };
 }

@@ -3,33 +3,37 @@ import { groupBy } from '../../base/group-by.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { majority, maxBackendsDown } from '../world/gates.ts';
 import { isTimedOutAnswer, missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
-import { afterOperation, type Operation, serviceStoppedBy } from '../world/operation.ts';
-import { isTool, placementsOf } from '../world/placement.ts';
+import { type Operation, serviceStoppedBy, worldAfterOperation } from '../world/operation.ts';
+import { isProxyOrMonitoringService, servicePlacementsOf } from '../world/placement.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import {
   type BackendRow,
   type FeData,
   type FrontendRow,
+  findReachedMachine,
   hasMetadataOfDroppedFe,
   isBackendAt,
-  machineAt,
   nodeKey,
   type World,
 } from '../world/world.ts';
-import type { GroundTruth } from './fault.ts';
+import type { SimulatedClusterState } from './fault.ts';
 import {
   blacklistViolations,
   earlyFolderRenameViolations,
   incompleteDataCopyViolations,
   isBlacklisted,
-  liveChangeViolations,
-  nodesBlacklistedBy,
+  liveSettingChangeViolations,
+  nodesBlacklistedByOperation,
   unmountedDiskViolations,
 } from './operation-invariants.ts';
-import { releaseOrderViolations } from './release-invariants.ts';
+import { upgradeOrderViolations } from './release-invariants.ts';
 
 /** Returns one sentence for each safety invariant that running these steps in parallel would break; [] if none. */
-export function invariantViolations(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+export function invariantViolations(
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+  steps: readonly Step[],
+): string[] {
   const taken = desired.allow_outage ? steps.filter(step => step.outage === null) : steps;
   return [
     ...quorumLost(desired, truth, taken),
@@ -40,19 +44,23 @@ export function invariantViolations(desired: ClusterJson, truth: GroundTruth, st
       ? ['two BEs give up their data at the same time']
       : []),
     ...steps.flatMap(step => stepViolations(desired, truth, step)),
-    ...releaseOrderViolations(desired, truth, steps),
+    ...upgradeOrderViolations(desired, truth, steps),
   ];
 }
 
 const operationsOf = (steps: readonly Step[]): Operation[] => steps.flatMap(step => [...step.operations]);
 
 /** Running nodes that these operations stop or blacklist, even if only for a moment. */
-function nodesTakenDown(desired: ClusterJson, { world }: GroundTruth, operations: readonly Operation[]): Set<string> {
+function nodesTakenDown(
+  desired: ClusterJson,
+  { world }: SimulatedClusterState,
+  operations: readonly Operation[],
+): Set<string> {
   return new Set(
     operations.flatMap(operation => {
       if (operation.kind === 'reboot' || operation.kind === 'runCommand') return runningOn(world, operation.host);
       const node = serviceStoppedBy(operation);
-      if (node === null) return nodesBlacklistedBy(desired, world, operation);
+      if (node === null) return nodesBlacklistedByOperation(desired, world, operation);
       const { host, service } = node;
       const answer = world.hosts[host];
       const runs =
@@ -68,12 +76,17 @@ function runningOn(world: World, host: string): string[] {
   const answer = world.hosts[host];
   const containers = answer?.known === true ? answer.value.containers : [];
   return containers
-    .filter(one => one.state === 'running' && !isTool(one.service))
+    .filter(one => one.state === 'running' && !isProxyOrMonitoringService(one.service))
     .map(one => nodeKey(host, one.service));
 }
 
 /** Whether the node works: it has not failed to answer, the leader shows it alive, and it misses no heartbeats. */
-function works({ world }: GroundTruth, key: string, row: FrontendRow | BackendRow, newest: string | null): boolean {
+function works(
+  { world }: SimulatedClusterState,
+  key: string,
+  row: FrontendRow | BackendRow,
+  newest: string | null,
+): boolean {
   const answer = world.answers[key];
   const isSilent = isTimedOutAnswer(answer) || (answer?.known === true && !answer.value);
   return row.alive && !missesHeartbeats(row, newest) && !isSilent;
@@ -92,7 +105,7 @@ const droppedFirst = (operations: readonly Operation[]): ReadonlySet<string> =>
     }),
   );
 
-function quorumLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+function quorumLost(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
   const dropped = droppedFirst(operationsOf(steps));
@@ -111,7 +124,7 @@ function quorumLost(desired: ClusterJson, truth: GroundTruth, steps: readonly St
  * Reports followers that join together in a cluster that holds data, where they must join one after the other. An FE
  * with empty metadata registers itself if root has no password.
  */
-function joinTogether(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+function joinTogether(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
   const { cluster, hosts } = truth.world;
   if (!cluster.known) return [];
   const { frontends, backends, tablets, root_open } = cluster.value;
@@ -140,7 +153,7 @@ function joinTogether(desired: ClusterJson, truth: GroundTruth, steps: readonly 
   return added.size > 0 && joining > 1 ? [`${joining} followers join at the same time`] : [];
 }
 
-function replicasLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+function replicasLost(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
   const stops = nodesTakenDown(desired, truth, operationsOf(steps));
@@ -148,11 +161,11 @@ function replicasLost(desired: ClusterJson, truth: GroundTruth, steps: readonly 
     cluster.value.backends.filter(row => row.computes !== true && (!row.system_decommissioned || row.tablet_num !== 0)),
     row => row.host,
   );
-  const places = [desired.hosts, truth.world.leaving].flatMap(hosts => placementsOf(hosts).backends);
+  const places = [desired.hosts, truth.world.leaving].flatMap(hosts => servicePlacementsOf(hosts).backends);
   const declared = places.flatMap(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
     const row = holding.get(host.address)?.find(one => one.heartbeat_port === port);
-    const lacksData = machineAt(truth.world.hosts, host.address)?.be[service.name]?.lost !== undefined;
+    const lacksData = findReachedMachine(truth.world.hosts, host.address)?.be[service.name]?.lost !== undefined;
     return row === undefined ? [] : [{ key, location: host.location, row, lacksData }];
   });
   const newest = newestHeartbeat(cluster.value.backends);
@@ -176,12 +189,12 @@ function replicasLost(desired: ClusterJson, truth: GroundTruth, steps: readonly 
 }
 
 /** Reports steps that leave a cluster on object storage without a working compute node: nobody could read data. */
-function computeLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+function computeLost(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known || desired.shared_data === undefined) return [];
   const stops = nodesTakenDown(desired, truth, operationsOf(steps));
   const newest = newestHeartbeat(cluster.value.backends);
-  const working = placementsOf(desired.hosts).backends.filter(({ key, host, service }) => {
+  const working = servicePlacementsOf(desired.hosts).backends.filter(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
     const row = cluster.value.backends.find(one => isBackendAt(one, { host: host.address, port }));
     return row?.computes === true && works(truth, key, row, newest) && !isBlacklisted(truth.world, row);
@@ -190,24 +203,24 @@ function computeLost(desired: ClusterJson, truth: GroundTruth, steps: readonly S
 }
 
 /** Checks each operation in the world that the earlier operations of its step have left. */
-function stepViolations(desired: ClusterJson, truth: GroundTruth, step: Step): string[] {
+function stepViolations(desired: ClusterJson, truth: SimulatedClusterState, step: Step): string[] {
   let world = truth.world;
   return step.operations.flatMap((operation, at) => {
     const wrong = [
       ...(operation.kind === 'settle'
-        ? liveChangeViolations(desired, world, operation, step.operations.slice(0, at))
+        ? liveSettingChangeViolations(desired, world, operation, step.operations.slice(0, at))
         : []),
       ...blacklistViolations(desired, world, operation),
       ...wrongOperation(desired, { ...truth, world }, operation),
       ...(operation.kind === 'sql' ? wrongStatement(desired, { ...truth, world }, operation, step) : []),
       ...joinCutOff(desired, truth, operation),
     ];
-    world = afterOperation(operation, desired, world);
+    world = worldAfterOperation(operation, desired, world);
     return wrong.map(what => `${stepTitle(step)}: ${what}`);
   });
 }
 
-function wrongOperation(desired: ClusterJson, truth: GroundTruth, operation: Operation): string[] {
+function wrongOperation(desired: ClusterJson, truth: SimulatedClusterState, operation: Operation): string[] {
   switch (operation.kind) {
     case 'activate':
     case 'restart':
@@ -232,7 +245,7 @@ function wrongOperation(desired: ClusterJson, truth: GroundTruth, operation: Ope
   }
 }
 
-function wrongReboot({ world }: GroundTruth, host: string): string[] {
+function wrongReboot({ world }: SimulatedClusterState, host: string): string[] {
   const answer = world.hosts[host];
   const due = answer?.known === true && answer.value.reboot === 'due';
   return [
@@ -241,7 +254,7 @@ function wrongReboot({ world }: GroundTruth, host: string): string[] {
   ];
 }
 
-function wrongStart(desired: ClusterJson, { world, away }: GroundTruth, host: string): string[] {
+function wrongStart(desired: ClusterJson, { world, away }: SimulatedClusterState, host: string): string[] {
   const answer = world.hosts[host];
   const fe = answer?.known === true ? answer.value.fe : undefined;
   const cluster = world.cluster.known ? world.cluster.value : null;
@@ -264,7 +277,7 @@ function wrongStart(desired: ClusterJson, { world, away }: GroundTruth, host: st
  * Reports metadata that is moved aside while its FE is still joining. Checks the world before the step, because the
  * step itself stops that FE.
  */
-function joinCutOff(desired: ClusterJson, { world }: GroundTruth, operation: Operation): string[] {
+function joinCutOff(desired: ClusterJson, { world }: SimulatedClusterState, operation: Operation): string[] {
   if (operation.kind !== 'asideMetadata') return [];
   if (desired.hosts.every(host => host.address !== operation.host || host.fe === null)) return [];
   const answer = world.hosts[operation.host];
@@ -280,7 +293,7 @@ function joinCutOff(desired: ClusterJson, { world }: GroundTruth, operation: Ope
  * Checks that this FE's metadata may be given up. The followers that keep theirs must be a majority of all voters, or
  * committed changes are lost.
  */
-function metadataLost({ world, away }: GroundTruth, host: string): string[] {
+function metadataLost({ world, away }: SimulatedClusterState, host: string): string[] {
   const own = world.hosts[host];
   if (!world.cluster.known) {
     const whole = own?.known === true && own.value.fe.meta === 'whole';
@@ -309,7 +322,7 @@ function metadataLost({ world, away }: GroundTruth, host: string): string[] {
  */
 function dataGivenUp(
   desired: ClusterJson,
-  { world }: GroundTruth,
+  { world }: SimulatedClusterState,
   { host, service, folders }: Extract<Operation, { kind: 'forgetDisks' }>,
 ): string[] {
   const answer = world.hosts[host];
@@ -322,7 +335,7 @@ function dataGivenUp(
   if (!world.cluster.known) return ['data is given up while no leader says who else has it'];
   const { backends, scarce_without } = world.cluster.value;
   const newest = newestHeartbeat(backends);
-  const places = [desired.hosts, world.leaving].flatMap(hosts => placementsOf(hosts).backends);
+  const places = [desired.hosts, world.leaving].flatMap(hosts => servicePlacementsOf(hosts).backends);
   const keyOf = (row: BackendRow) =>
     places.find(one => one.host.address === row.host && one.service.ports.heartbeat_service_port === row.heartbeat_port)
       ?.key ?? '';
@@ -340,7 +353,7 @@ function dataGivenUp(
 
 function wrongStatement(
   desired: ClusterJson,
-  truth: GroundTruth,
+  truth: SimulatedClusterState,
   operation: Extract<Operation, { kind: 'sql' }>,
   step: Step,
 ): string[] {

@@ -1,12 +1,19 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { MachineOperation } from '../world/machine-operations.ts';
 import type { Operation } from '../world/operation.ts';
-import { nodeIdentity, type Placement, placementsOf } from '../world/placement.ts';
-import { type BackendRow, containerAt, isBackendAt, machineAt, nodeKey, type World } from '../world/world.ts';
-import type { GroundTruth } from './fault.ts';
+import { nodeHostAndPort, type ServicePlacement, servicePlacementsOf } from '../world/placement.ts';
+import {
+  type BackendRow,
+  findNodeContainer,
+  findReachedMachine,
+  isBackendAt,
+  nodeKey,
+  type World,
+} from '../world/world.ts';
+import type { SimulatedClusterState } from './fault.ts';
 
 interface Listed {
-  readonly place: Placement;
+  readonly place: ServicePlacement;
   readonly row: BackendRow;
   /** The FEs that a run has asked to blacklist the BE, as recorded on the BE's machine. */
   readonly noted: readonly string[];
@@ -17,11 +24,11 @@ interface Listed {
 /** Yields each registered BE on `host` (null for all machines), with its recorded and its actual blacklist entries. */
 function* backendsOf(desired: ClusterJson, world: World, host: string | null = null): Generator<Listed> {
   const rows = world.cluster.known ? world.cluster.value.backends : [];
-  for (const place of [desired.hosts, world.leaving].flatMap(hosts => placementsOf(hosts).backends)) {
+  for (const place of [desired.hosts, world.leaving].flatMap(hosts => servicePlacementsOf(hosts).backends)) {
     if (host !== null && place.host.address !== host) continue;
-    const row = rows.find(one => isBackendAt(one, nodeIdentity(place)));
+    const row = rows.find(one => isBackendAt(one, nodeHostAndPort(place)));
     if (row === undefined) continue;
-    const noted = machineAt(world.hosts, place.host.address)?.be[place.service.name]?.blacklisted_on ?? [];
+    const noted = findReachedMachine(world.hosts, place.host.address)?.be[place.service.name]?.blacklisted_on ?? [];
     const listed = entriesFor(world, row).flatMap(({ frontend, automatic }) => (automatic ? [] : frontend));
     yield { place, row, noted, listed };
   }
@@ -30,8 +37,8 @@ function* backendsOf(desired: ClusterJson, world: World, host: string | null = n
 /** Returns the BE's blacklist entries. Skips stopped FEs, because an FE loses its blacklist when its process ends. */
 const entriesFor = ({ blacklists = {}, hosts }: World, row: BackendRow) =>
   Object.entries(blacklists).flatMap(([frontend, list]) => {
-    const container = containerAt(hosts, nodeKey(frontend, 'starrocks-fe'));
-    const hasEnded = machineAt(hosts, frontend) !== undefined && container?.state !== 'running';
+    const container = findNodeContainer(hosts, nodeKey(frontend, 'starrocks-fe'));
+    const hasEnded = findReachedMachine(hosts, frontend) !== undefined && container?.state !== 'running';
     const entries = list.known && !hasEnded ? list.value.filter(({ id }) => id === row.id) : [];
     return entries.map(({ automatic }) => ({ frontend, automatic }));
   });
@@ -39,7 +46,7 @@ const entriesFor = ({ blacklists = {}, hosts }: World, row: BackendRow) =>
 export const isBlacklisted = (world: World, row: BackendRow): boolean => entriesFor(world, row).length > 0;
 
 /** Returns the key of the node that this operation blacklists; [] for other operations. */
-export function nodesBlacklistedBy(desired: ClusterJson, world: World, operation: Operation): string[] {
+export function nodesBlacklistedByOperation(desired: ClusterJson, world: World, operation: Operation): string[] {
   if (operation.kind !== 'sql' || operation.statement.kind !== 'addToBlacklist') return [];
   const { statement } = operation;
   return [...backendsOf(desired, world, statement.host)].flatMap(({ place, row }) =>
@@ -82,7 +89,7 @@ type OperationOfKind<Kind> = Extract<MachineOperation, { readonly kind: Kind }>;
 /** Reports a container that would start on a new data folder without a complete copy of its data there. */
 export function incompleteDataCopyViolations(
   desired: ClusterJson,
-  { world }: GroundTruth,
+  { world }: SimulatedClusterState,
   { host, service }: OperationOfKind<'activate'>,
 ): string[] {
   const answer = world.hosts[host];
@@ -106,7 +113,7 @@ export function incompleteDataCopyViolations(
  */
 export function unmountedDiskViolations(
   desired: ClusterJson,
-  { world }: GroundTruth,
+  { world }: SimulatedClusterState,
   operation: OperationOfKind<'activate'> | OperationOfKind<'copyData'> | OperationOfKind<'moveData'>,
 ): string[] {
   const answer = world.hosts[operation.host];
@@ -125,7 +132,7 @@ function mountedBy({ hosts }: ClusterJson, { host, service }: OperationOfKind<'a
  * the copy is bad.
  */
 export function earlyFolderRenameViolations(
-  { world }: GroundTruth,
+  { world }: SimulatedClusterState,
   { host, service, copies }: OperationOfKind<'leaveData'>,
 ): string[] {
   const answer = world.hosts[host];
@@ -147,7 +154,7 @@ const READ_AT_START = /_port$|_dir$|_path$|^(run_mode|priority_networks|mem_limi
  * Checks a live change of settings: a container may be marked as up to date only if the same step has just announced
  * the changed settings and sent them to the running node.
  */
-export function liveChangeViolations(
+export function liveSettingChangeViolations(
   { hosts }: ClusterJson,
   world: World,
   { host, service }: Extract<Operation, { kind: 'settle' }>,

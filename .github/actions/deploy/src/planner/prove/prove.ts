@@ -7,22 +7,22 @@ import { worldAfterHeartbeats, worldAfterWait } from '../world/cluster-model.ts'
 import {
   buildView,
   type ClusterNode,
-  initialRunMemory,
-  type MutableRunMemory,
-  type RunMemory,
+  initialRunProgress,
+  type MutableRunProgress,
+  type RunProgress,
   type RunRequest,
 } from '../world/cluster-view.ts';
-import { operationOutcomes, operationText, rememberOperation } from '../world/operation.ts';
-import { placementsOf } from '../world/placement.ts';
+import { operationOutcomes, operationText, recordOperationInRunProgress } from '../world/operation.ts';
+import { servicePlacementsOf } from '../world/placement.ts';
 import { type PlannerDecision, type Step, stepTitle } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import {
   anyNodeMissesHeartbeats,
   describeFault,
-  type GroundTruth,
   injectFault,
   possibleFaults,
   recoverMachines,
+  type SimulatedClusterState,
 } from './fault.ts';
 import { invariantViolations } from './invariants.ts';
 import { nodeLeftBlacklisted } from './operation-invariants.ts';
@@ -100,8 +100,8 @@ export interface StateSearchLimits {
   readonly safetyOnly?: boolean;
 }
 
-interface State extends GroundTruth {
-  readonly memory: RunMemory;
+interface State extends SimulatedClusterState {
+  readonly memory: RunProgress;
   readonly faults: number;
   /** A fault happened that only a person can fix, so a refusal is the right answer. */
   readonly wounded: boolean;
@@ -127,9 +127,9 @@ export function exploreStates(
   const start: State = {
     world,
     away: {},
-    memory: initialRunMemory(world),
+    memory: initialRunProgress(world),
     faults: bounds.faults,
-    wounded: decideNext(buildView({ desired, world, request, memory: initialRunMemory(world) })).kind === 'blocked',
+    wounded: decideNext(buildView({ desired, world, request, memory: initialRunProgress(world) })).kind === 'blocked',
     came: null,
   };
   const first = { ...start, key: keyOf(desired, start) };
@@ -257,7 +257,7 @@ function leftUndone(desired: ClusterJson, { world, memory, away }: State, reques
   const switched = v.frontends.find(node => node.machine?.fe.state.switches != null);
   if (switched !== undefined || Object.values(world.switches).some(one => one.tablet_sched_disable_balance === 'true'))
     return 'it says that it is done, and tablets are not balanced as before';
-  const idle = placementsOf(desired.hosts).tools.find(({ host, service, key }) => {
+  const idle = servicePlacementsOf(desired.hosts).tools.find(({ host, service, key }) => {
     const container = v.machines.get(host.address)?.containers.find(one => one.service === service.name);
     const answer = world.answers[key];
     return !host.maintenance && !(container?.digest === service.digest && answer?.known === true && answer.value);
@@ -310,12 +310,12 @@ function statesAfterRecovery(desired: ClusterJson, state: State): State[] {
   const truth = recoverMachines(desired, state);
   const what = names.length === 0 ? 'the leader hears of all again' : `${names.join(', ')} is back`;
   const came = { from: state, by: `${what}, and a new run begins` };
-  return [{ ...state, ...truth, memory: initialRunMemory(truth.world), came }];
+  return [{ ...state, ...truth, memory: initialRunProgress(truth.world), came }];
 }
 
 function statesAfterWave(desired: ClusterJson, state: State, steps: readonly Step[]): State[] {
   const found: State[] = [];
-  const memory: MutableRunMemory = { ...state.memory, started: { ...state.memory.started } };
+  const memory: MutableRunProgress = { ...state.memory, started: { ...state.memory.started } };
   let world = state.world;
   let said = '';
   for (const step of steps) {
@@ -332,7 +332,7 @@ function statesAfterWave(desired: ClusterJson, state: State, steps: readonly Ste
           found.push({ ...killed(state, truth.world, by), away: truth.away });
         }
       }
-      rememberOperation(memory, operation, world);
+      recordOperationInRunProgress(memory, operation, world);
       world = done;
     }
     said = `${said}${stepTitle(step)}, `;
@@ -344,7 +344,7 @@ function statesAfterWave(desired: ClusterJson, state: State, steps: readonly Ste
 const killed = (state: State, world: World, by: string): State => ({
   ...state,
   world,
-  memory: initialRunMemory(world),
+  memory: initialRunProgress(world),
   faults: state.faults - 1,
   came: { from: state, by: `${by}, and a new run begins` },
 });

@@ -1,13 +1,17 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, releaseOfImage, seriesOf } from '#compiler/releases/compare.ts';
 import type { Operation } from '../world/operation.ts';
-import { isTool, placementsOf } from '../world/placement.ts';
+import { isProxyOrMonitoringService, servicePlacementsOf } from '../world/placement.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import type { Container, ObservedMachine, World } from '../world/world.ts';
-import type { GroundTruth } from './fault.ts';
+import type { SimulatedClusterState } from './fault.ts';
 
 /** Returns one sentence for each way in which these steps break StarRocks' documented order for release changes. */
-export function releaseOrderViolations(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+export function upgradeOrderViolations(
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+  steps: readonly Step[],
+): string[] {
   const left = otherReleaseContainers(desired, truth);
   const activated = steps.flatMap(step =>
     step.operations.flatMap((operation, at) => {
@@ -50,7 +54,7 @@ interface OtherReleaseContainer {
 }
 
 /** All containers with another release than the declared one, including those on machines that are down. */
-function otherReleaseContainers(desired: ClusterJson, { world, away }: GroundTruth): OtherReleaseContainer[] {
+function otherReleaseContainers(desired: ClusterJson, { world, away }: SimulatedClusterState): OtherReleaseContainer[] {
   const machines: [string, ObservedMachine][] = [
     ...Object.entries(world.hosts).flatMap(([host, answer]): [string, ObservedMachine][] =>
       answer.known ? [[host, answer.value]] : [],
@@ -60,7 +64,7 @@ function otherReleaseContainers(desired: ClusterJson, { world, away }: GroundTru
   return machines.flatMap(([host, machine]) =>
     machine.containers.flatMap(container => {
       const release = releaseOfImage(container.image);
-      if (release === null || release === desired.version || isTool(container.service)) return [];
+      if (release === null || release === desired.version || isProxyOrMonitoringService(container.service)) return [];
       const matters = !isWanted(desired, host, container) && !hasLeft(world, host, container);
       return matters ? [{ host, container, release }] : [];
     }),
@@ -71,7 +75,7 @@ function otherReleaseContainers(desired: ClusterJson, { world, away }: GroundTru
 function hasLeft({ cluster, leaving }: World, address: string, { service }: Container): boolean {
   if (!cluster.known) return false;
   const { frontends, backends } = cluster.value;
-  const { frontendsOf, backendsOf } = placementsOf(leaving);
+  const { frontendsOf, backendsOf } = servicePlacementsOf(leaving);
   const fe = frontendsOf.get(address)?.find(place => place.service.name === service);
   const be = backendsOf.get(address)?.find(place => place.service.name === service);
   const port = be?.service.ports.heartbeat_service_port;
@@ -83,14 +87,14 @@ function hasLeft({ cluster, leaving }: World, address: string, { service }: Cont
 
 /** Whether the container has the declared image. That counts as the declared release, whatever the image's tag says. */
 function isWanted(desired: ClusterJson, address: string, { service, image }: Container): boolean {
-  const { frontendsOf, backendsOf } = placementsOf(desired.hosts);
+  const { frontendsOf, backendsOf } = servicePlacementsOf(desired.hosts);
   const here = [...(frontendsOf.get(address) ?? []), ...(backendsOf.get(address) ?? [])];
   return here.some(place => place.service.name === service && place.service.image === image);
 }
 
 function wrongChange(
   desired: ClusterJson,
-  truth: GroundTruth,
+  truth: SimulatedClusterState,
   { host, service }: Activation,
   before: readonly Operation[],
   release: string,

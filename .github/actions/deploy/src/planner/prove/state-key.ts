@@ -1,14 +1,14 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { sqlEntries } from '../world/by-sql/table.ts';
+import { sqlReconcilers } from '../world/by-sql/table.ts';
 import { missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
-import type { BackendRow, ClusterRows, FrontendRow, ObservedMachine, World } from '../world/world.ts';
-import type { GroundTruth } from './fault.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow, ObservedMachine, World } from '../world/world.ts';
+import type { SimulatedClusterState } from './fault.ts';
 
 /**
  * Serializes a simulated state, so that the proof visits states that look the same to the planner only once. Machines
  * with only equal BEs in one location are interchangeable, so their addresses are left out.
  */
-export function stateKey(desired: ClusterJson, { world, away }: GroundTruth): string {
+export function stateKey(desired: ClusterJson, { world, away }: SimulatedClusterState): string {
   const rows = world.cluster.known ? world.cluster.value : null;
   const frontends = new Map(rows?.frontends.map(row => [row.host, row]));
   const feNewest = newestHeartbeat(rows?.frontends ?? []);
@@ -52,7 +52,7 @@ export function stateKey(desired: ClusterJson, { world, away }: GroundTruth): st
 }
 
 /** By BackendId: the FEs that have it on their blacklist. */
-function blacklistTexts({ blacklists = {} }: GroundTruth['world']): ReadonlyMap<string, string> {
+function blacklistTexts({ blacklists = {} }: SimulatedClusterState['world']): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   for (const frontend of Object.keys(blacklists).sort()) {
     const list = blacklists[frontend];
@@ -62,8 +62,8 @@ function blacklistTexts({ blacklists = {} }: GroundTruth['world']): ReadonlyMap<
   return found;
 }
 
-const clusterText = (world: World, rows: ClusterRows): string =>
-  `${rows.leader},${rows.unhealthy_tablets},${sqlEntries.map(([, entry]) => entry.proofKey(world, rows))}`;
+const clusterText = (world: World, rows: ClusterStatusRows): string =>
+  `${rows.leader},${rows.unhealthy_tablets},${sqlReconcilers.map(([, entry]) => entry.proofKey(world, rows))}`;
 
 /** Caches the serialized text of each machine and row, because successive states share most of these objects. */
 const texts = new WeakMap<object, string>();
@@ -76,7 +76,7 @@ function textOf<T extends object>(part: T, make: (part: T) => string): string {
   return made;
 }
 
-function answerText(world: GroundTruth['world'], address: string, service: string | undefined): string {
+function answerText(world: SimulatedClusterState['world'], address: string, service: string | undefined): string {
   if (service === undefined) return '';
   const answer = world.answers[`${address}/${service}`];
   return answer === undefined || !answer.known ? 'u' : answer.value ? '1' : '0';

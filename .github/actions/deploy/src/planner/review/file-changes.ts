@@ -1,5 +1,5 @@
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
-import { hostFolder, splitHostFilePath, syntheticHostName } from '#compiler/contract/address.ts';
+import { generatedHostFolderPath, hostNameDerivedFromIp, splitHostFilePath } from '#compiler/contract/address.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { jsonField } from '#compiler/contract/unchecked-json.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
@@ -27,7 +27,7 @@ export function fileChanges(base: ReadonlyMap<string, string>, head: ReadonlyMap
   const groups = new Map<string, { path: string; hosts: string[]; diff: string }>();
   const paths = [...new Set([...base.keys(), ...head.keys()])].sort();
   const known = (files: ReadonlyMap<string, string>, address: string) =>
-    [...files.keys()].some(path => path.startsWith(`${hostFolder(address)}/`));
+    [...files.keys()].some(path => path.startsWith(`${generatedHostFolderPath(address)}/`));
   const whole = new Map<string, boolean>();
   for (const path of paths) {
     const [before, after] = [undigested(base.get(path)), undigested(head.get(path))];
@@ -69,4 +69,4 @@ const undigested = (text: string | undefined): string | undefined =>
 
 /** Removes the machine's own address and name, so that equal changes of two machines are equal text. */
 const neutral = (text: string, address: string | null): string =>
-  address === null ? text : text.replaceAll(address, '\0').replaceAll(syntheticHostName(address), '\0');
+  address === null ? text : text.replaceAll(address, '\0').replaceAll(hostNameDerivedFromIp(address), '\0');

@@ -1,12 +1,12 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import { expectedSeconds } from '../plan/timeline.ts';
-import { upgradeWarnings, versionChange } from '../rules/upgrade.ts';
+import { pendingVersionChange, upgradeWarnings } from '../rules/upgrade.ts';
 import { roughDuration } from '../verify/time-span.ts';
-import { sqlEntries } from '../world/by-sql/table.ts';
-import { type ClusterView, neverRan, readOnlyView } from '../world/cluster-view.ts';
+import { sqlReconcilers } from '../world/by-sql/table.ts';
+import { type ClusterView, readOnlyView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
 import { hasNewAddress } from '../world/moved-machines.ts';
-import { isProxy, isTool } from '../world/placement.ts';
+import { isProxy, isProxyOrMonitoringService } from '../world/placement.ts';
 import { groupDrift } from '../world/setting-drift.ts';
 import { describeOutages, RESTART_ACTIONS, type Step, type StepAction, stoppedNodes } from '../world/step.ts';
 import type { ObservedMachine, World } from '../world/world.ts';
@@ -32,7 +32,7 @@ export function planHeadline(
   const added = hosts.filter(host => host.change === 'new');
   const gone = hosts.filter(host => host.change === 'gone');
   const whole = new Set(hostsOf([...added, ...gone]));
-  const watching = steps.filter(({ service }) => service !== null && isTool(service));
+  const watching = steps.filter(({ service }) => service !== null && isProxyOrMonitoringService(service));
   const watchers = new Set(watching.flatMap(({ host }) => (host === null || whole.has(host) ? [] : host)));
   const others = steps.filter(({ host }) => host !== null && !whole.has(host) && !watchers.has(host));
   const parts = [
@@ -72,7 +72,9 @@ export function summarizeLivePlan(
   const isNew = (address: string): boolean => {
     const there = nodes.filter(({ host }) => host.address === address);
     const machine = world.hosts[address];
-    return there.length === 0 ? machine?.known === true && machine.value.marker === null : there.every(neverRan);
+    return there.length === 0
+      ? machine?.known === true && machine.value.marker === null
+      : there.every(wasNodeNeverDeployed);
   };
   const hosts = [
     ...desired.hosts.filter(({ address }) => !isNew(address)),
@@ -81,7 +83,7 @@ export function summarizeLivePlan(
         desired.hosts.every(host => host.address !== address) && !hasNewAddress(desired.hosts, world, address),
     ),
   ];
-  const from = versionChange(v)?.from;
+  const from = pendingVersionChange(v)?.from;
   const base = steps.some(({ action }) => action === 'found')
     ? null
     : { ...desired, version: from ?? desired.version, hosts };
@@ -89,7 +91,7 @@ export function summarizeLivePlan(
   const dangers =
     base === null
       ? describeDataFolders(desired.hosts, address => v.machines.get(address))
-      : describeLeavingHosts(rows.filter(({ address }) => !hasLeft(v, address)));
+      : describeRemovedHosts(rows.filter(({ address }) => !hasLeft(v, address)));
   return { headline: planHeadline(base, desired, rows, steps), dangers, from };
 }
 
@@ -130,7 +132,7 @@ function hasLeft({ rows, leavingFrontends, leavingBackends }: ClusterView, addre
   return rows !== null && nodes.length > 0 && nodes.every(({ row }) => row === null);
 }
 
-export function describeLeavingHosts(hosts: readonly HostTableRow[]): string[] {
+export function describeRemovedHosts(hosts: readonly HostTableRow[]): string[] {
   const gone = hosts.filter(host => host.change === 'gone' && !host.isIdle);
   const drains = gone.some(({ role }) => role.includes('BE')) ? ' BEs are drained first, which may take days.' : '';
   return gone.length === 0
@@ -194,7 +196,7 @@ const liveText = (steps: readonly Step[]): string[] =>
   );
 
 const sqlTexts = (all: readonly Step[]): string[] =>
-  sqlEntries.flatMap(([action, entry]) => {
+  sqlReconcilers.flatMap(([action, entry]) => {
     const steps = all.filter(step => step.action === action);
     if (steps.length === 0) return [];
     const reasons = steps.map(({ reason }) => reason).join(', ');

@@ -1,26 +1,26 @@
-import { hostFolder } from '#compiler/contract/address.ts';
+import { generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/wording.ts';
 import { containerChangesSince, DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
 import type { Problem } from '../../base/error.ts';
-import { type WaveImpact, waveImpacts } from '../plan/impact.ts';
+import { availabilityImpactPerWave, type WaveAvailabilityImpact } from '../plan/impact.ts';
 import { makePlan } from '../plan/plan.ts';
 import { planTimeline, type TimelineBar } from '../plan/timeline.ts';
 import { FULL_DEPLOY } from '../world/cluster-view.ts';
 import { describeContainerDefinitionChanges } from '../world/describe-changes.ts';
-import { findLiveChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
-import { placementsOf } from '../world/placement.ts';
+import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
+import { servicePlacementsOf } from '../world/placement.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/rows.ts';
 import type { Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
-import { simulateDeployedBase } from './assumed-world.ts';
+import { simulateClusterAtBaseCommit } from './assumed-world.ts';
 import { confChangesByFile, type FileChange, fileChanges } from './file-changes.ts';
-import { describeLeavingHosts, planHeadline, rolloutDangers } from './headline.ts';
+import { describeRemovedHosts, planHeadline, rolloutDangers } from './headline.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { type DeploySettingChange, deploySettingChanges } from './setting-changes.ts';
 
 /** The compiled configuration (generated/) at the base and at the head of a pull request. */
-export interface BaseAndHead {
+export interface BaseAndHeadConfigs {
   /** The compiled cluster before the change; null if there is no cluster yet. */
   readonly base: ClusterJson | null;
   readonly head: ClusterJson;
@@ -29,10 +29,10 @@ export interface BaseAndHead {
   readonly headFiles: ReadonlyMap<string, string>;
 }
 
-export interface ReviewedWave {
+export interface WaveWithImpact {
   readonly title: string;
   readonly steps: readonly Omit<Step, 'gates'>[];
-  readonly impact: WaveImpact | null;
+  readonly impact: WaveAvailabilityImpact | null;
 }
 
 /** Everything that a pull request would do if the machines match its base. */
@@ -42,7 +42,7 @@ export interface Review {
   /** The change touches no machine, no setting of the deploy and no trusted host key. */
   readonly nothing: boolean;
   readonly hosts: readonly HostTableRow[];
-  readonly waves: readonly ReviewedWave[];
+  readonly waves: readonly WaveWithImpact[];
   readonly rows: ExpectedMemberChanges;
   /** The expected time of each step. */
   readonly timeline: readonly TimelineBar[];
@@ -61,16 +61,16 @@ export interface Review {
  * Reviews a change without looking at any machine.
  * @param trust one sentence for each change of the trusted host keys
  */
-export function reviewChange(sides: BaseAndHead, trust: readonly string[] = []): Review {
+export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[] = []): Review {
   const { base, head, baseFiles, headFiles } = sides;
-  const world = withSettings(simulateDeployedBase(base, head), sides);
+  const world = withSettings(simulateClusterAtBaseCommit(base, head), sides);
   const plan = makePlan(head, world, FULL_DEPLOY);
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
   // a problem. E_OUTAGE and E_LEADER do not: a person may allow the outage, and another FE may become the leader.
   const never = plan.waiting.filter(({ code }) => code !== 'E_OUTAGE' && code !== 'E_LEADER');
   const problems = [...plan.problems, ...never];
   const waiting = plan.waiting.filter(one => !never.includes(one));
-  const impact = waveImpacts(head, plan);
+  const impact = availabilityImpactPerWave(head, plan);
   const waves = plan.waves.map(({ title, steps }, at) => ({ title, steps, impact: impact[at] ?? null }));
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = hostTableRows(base, head, steps);
@@ -110,9 +110,9 @@ export function reviewChange(sides: BaseAndHead, trust: readonly string[] = []):
   };
 }
 
-function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHead): World {
-  const from = (files: BaseAndHead['headFiles']) => (address: string, path: string) =>
-    files.get(`${hostFolder(address)}/${path}`);
+function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHeadConfigs): World {
+  const from = (files: BaseAndHeadConfigs['headFiles']) => (address: string, path: string) =>
+    files.get(`${generatedHostFolderPath(address)}/${path}`);
   const texts = {
     wanted: from(headFiles),
     now: from(baseFiles),
@@ -122,7 +122,7 @@ function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHead)
     ...world,
     changed_settings: confChangesByFile(baseFiles, headFiles),
     changed_definitions: describeContainerDefinitionChanges(head.hosts, texts),
-    live_changes: findLiveChanges(head, texts, world),
+    live_changes: findLiveSettingChanges(head, texts, world),
     memory_changes: findMemoryChanges(
       head,
       { ...texts, limitNow: (address, service) => memoryLimitInEnv(texts.now(address, '.env'), service) },
@@ -134,7 +134,7 @@ function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHead)
 const refused = ([first, ...others]: readonly Problem[]): string =>
   `would be refused: ${first?.message.replace(/\.$/, '')}${others.length === 0 ? '' : `, and ${others.length} more`}`;
 
-function dangers(waves: readonly ReviewedWave[], hosts: readonly HostTableRow[]): string[] {
+function dangers(waves: readonly WaveWithImpact[], hosts: readonly HostTableRow[]): string[] {
   const steps = waves.flatMap(wave => wave.steps);
   const away = new Set(hosts.filter(host => host.change === 'gone').map(host => host.address));
   const drained = steps.filter(step => step.action === 'drain' && step.host !== null && !away.has(step.host));
@@ -144,7 +144,7 @@ function dangers(waves: readonly ReviewedWave[], hosts: readonly HostTableRow[])
       : [
           `${drained.map(step => `${step.service} on ${step.host}`).join(', ')} will be taken out once their tablets are on other BEs, which may take days.`,
         ];
-  return [...describeLeavingHosts(hosts), ...drains];
+  return [...describeRemovedHosts(hosts), ...drains];
 }
 
 /**
@@ -152,13 +152,13 @@ function dangers(waves: readonly ReviewedWave[], hosts: readonly HostTableRow[])
  * their next restart`.
  * @returns '' if no node waits for anything
  */
-function describeChangesAtNextRestart({ base, head, baseFiles, headFiles }: BaseAndHead): string {
+function describeChangesAtNextRestart({ base, head, baseFiles, headFiles }: BaseAndHeadConfigs): string {
   if (base === null) return '';
   const changes = containerChangesSince(baseFiles);
   const before = digestsOf(base);
   const changed = (address: string, path: string): boolean =>
     withoutComments(baseFiles, address, path) !== withoutComments(headFiles, address, path);
-  const { frontends, backends } = placementsOf(head.hosts);
+  const { frontends, backends } = servicePlacementsOf(head.hosts);
   const waiting = [...frontends, ...backends].filter(
     ({ key, host, service }) =>
       before.get(key) === service.digest &&
@@ -176,13 +176,13 @@ function describeChangesAtNextRestart({ base, head, baseFiles, headFiles }: Base
 }
 
 const digestsOf = ({ hosts }: ClusterJson): ReadonlyMap<string, string> => {
-  const { frontends, backends } = placementsOf(hosts);
+  const { frontends, backends } = servicePlacementsOf(hosts);
   return new Map([...frontends, ...backends].map(({ key, service }) => [key, service.digest]));
 };
 
 /** The text of a file without comments and blank lines. */
 const withoutComments = (files: ReadonlyMap<string, string>, address: string, path: string): string =>
-  (files.get(`${hostFolder(address)}/${path}`) ?? '').replace(/^\s*(#.*)?\n/gm, '');
+  (files.get(`${generatedHostFolderPath(address)}/${path}`) ?? '').replace(/^\s*(#.*)?\n/gm, '');
 
 /** Matches a variable in a Compose file whose value YAML reads as a boolean. */
 const BOOLEAN_VARIABLE = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
@@ -191,10 +191,10 @@ const BOOLEAN_VARIABLE = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
  * Returns a sentence that says how to avoid the restart, for each variable that an update reads differently. Releases
  * before 0.3.0, which wrote no digests.txt, turned `True` into `true`.
  */
-function booleanSpellingWarnings({ head, baseFiles, headFiles }: BaseAndHead): string[] {
+function booleanSpellingWarnings({ head, baseFiles, headFiles }: BaseAndHeadConfigs): string[] {
   if (baseFiles.has(DIGESTS_FILE)) return [];
   const sentences = head.hosts.flatMap(({ address }) => {
-    const path = `${hostFolder(address)}/docker-compose.yml`;
+    const path = `${generatedHostFolderPath(address)}/docker-compose.yml`;
     return [...(headFiles.get(path) ?? '').matchAll(BOOLEAN_VARIABLE)].flatMap(([, name, written = '']) => {
       const before = written.toLowerCase();
       if (!baseFiles.get(path)?.includes(`- ${name}=${before}\n`)) return [];

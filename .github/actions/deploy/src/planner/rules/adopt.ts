@@ -4,7 +4,7 @@ import { dataFoldersOf } from '../world/data-moves.ts';
 import { declaredAndReportedPorts, isComputeService } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import type { HandMadeContainer } from '../world/world.ts';
-import { nodeStep, refuseIfAny, waveOrNull } from './rule.ts';
+import { nodeStep, refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 
 interface AdoptionCandidate {
   readonly node: ClusterNode;
@@ -113,7 +113,7 @@ function misnamedContainerProblems(v: ClusterView): Problem[] {
 }
 
 /** Refuses to adopt anything while any container differs. Otherwise this tool would manage only half of the cluster. */
-export function refuseMismatchedContainers(v: ClusterView): PlannerDecision | null {
+export function refuseAdoptingMismatchedContainers(v: ClusterView): PlannerDecision | null {
   const away = unreachableProblems(v);
   if (away.length > 0) return { kind: 'blocked', problems: away };
   const strange = misnamedContainerProblems(v);
@@ -122,7 +122,7 @@ export function refuseMismatchedContainers(v: ClusterView): PlannerDecision | nu
   if (first !== undefined && v.rows === null) {
     const message = 'No FE answers, so the cluster that these containers belong to is unknown.';
     const hint = 'Start the cluster the usual way, check that root can log in, and adopt again.';
-    return refuseIfAny([notAdopted(first.node.host.address, message, hint)]);
+    return refuseIfAnyProblems([notAdopted(first.node.host.address, message, hint)]);
   }
   const problems = adoptionCandidates(v).flatMap(one => {
     const differ = differences(v, one);
@@ -134,14 +134,14 @@ export function refuseMismatchedContainers(v: ClusterView): PlannerDecision | nu
       'Change cluster.yaml to match the machine, run `npm run compile`, and adopt again. Nothing was changed.',
     );
   });
-  return refuseIfAny(problems);
+  return refuseIfAnyProblems(problems);
 }
 
 /**
  * Takes over containers that a person started, without a restart. The next change replaces them, keeping their data.
  */
 export const adoptContainers = (v: ClusterView): PlannerDecision | null =>
-  waveOrNull(
+  runStepsDecisionOrNull(
     'adopt the running containers',
     adoptionCandidates(v).map(({ node, hand }) =>
       nodeStep(node, 'adopt', 'it matches cluster.yaml', [

@@ -1,6 +1,6 @@
 import { abbreviateList } from '#compiler/diagnostics/wording.ts';
-import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
-import { blacklistingsOf, blacklistOf, recordedBlacklistFrontends } from '../world/blacklists.ts';
+import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
+import { blacklistEntriesForBackend, blacklistOfFrontend, frontendsAskedToBlacklist } from '../world/blacklists.ts';
 import {
   allBackends,
   allFrontends,
@@ -12,10 +12,10 @@ import {
 } from '../world/cluster-view.ts';
 import { runsReleaseAtLeast } from '../world/graceful-exit.ts';
 import type { Operation } from '../world/operation.ts';
-import { nodeIdentity } from '../world/placement.ts';
+import { nodeHostAndPort } from '../world/placement.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
-import { nodeStep, waveOrNull } from './rule.ts';
+import { nodeStep, runStepsDecisionOrNull } from './rule.ts';
 
 /*
  * Writes fail if their BE stops, and an FE keeps choosing a BE until the leader has missed its heartbeats. So before a
@@ -29,10 +29,10 @@ export function whyCannotBlacklist(v: ClusterView, node: BeNode): string | null 
   if (blacklist_denied === true) return `\`GRANT BLACKLIST ON SYSTEM TO USER '${v.desired.user}'\` is missing`;
   if (isComputeNode(node)) {
     const isOld = allFrontends(v).some(
-      fe => isNodeUp(fe, v.memory) && !runsReleaseAtLeast(fe, FIRST_RELEASE_WITH.computeNodeBlacklist),
+      fe => isNodeUp(fe, v.memory) && !runsReleaseAtLeast(fe, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist),
     );
     return isOld
-      ? `StarRocks before ${FIRST_RELEASE_WITH.computeNodeBlacklist} has no blacklist for compute nodes`
+      ? `StarRocks before ${FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist} has no blacklist for compute nodes`
       : null;
   }
   // Tables with one or two replicas need this BE. Blacklisting it would make them fail for longer than the restart
@@ -48,10 +48,12 @@ export function whyCannotBlacklist(v: ClusterView, node: BeNode): string | null 
 function frontendsToTell(v: ClusterView, node: BeNode): readonly string[] {
   const { world } = v;
   if (world.blacklists === undefined || !isNodeUp(node, v.memory) || whyCannotBlacklist(v, node) !== null) return [];
-  const theirs = blacklistingsOf(world, node).filter(({ by }) => by === 'person');
+  const theirs = blacklistEntriesForBackend(world, node).filter(({ by }) => by === 'person');
   return allFrontends(v)
     .map(({ host }) => host.address)
-    .filter(address => blacklistOf(world, address) !== null && theirs.every(({ frontend }) => frontend !== address));
+    .filter(
+      address => blacklistOfFrontend(world, address) !== null && theirs.every(({ frontend }) => frontend !== address),
+    );
 }
 
 /** Returns the operations that take the BE out of queries and writes; [] if it is not up, or cannot be blacklisted. */
@@ -59,14 +61,14 @@ export function blacklistOperations(v: ClusterView, node: BeNode): readonly Oper
   const frontends = frontendsToTell(v, node);
   if (frontends.length === 0) return [];
   return [
-    recordBlacklisting(node, [...new Set([...recordedBlacklistFrontends(node), ...frontends])]),
-    { kind: 'sql', statement: { kind: 'addToBlacklist', ...nodeIdentity(node), frontends } },
+    recordBlacklisting(node, [...new Set([...frontendsAskedToBlacklist(node), ...frontends])]),
+    { kind: 'sql', statement: { kind: 'addToBlacklist', ...nodeHostAndPort(node), frontends } },
     AWAIT_LOADS,
   ];
 }
 
 /** Returns the step `stop`, preceded by the operations that blacklist the BE. */
-export const withBlacklistingFirst = (v: ClusterView, node: BeNode, stop: Step): Step => ({
+export const prependBlacklistOperations = (v: ClusterView, node: BeNode, stop: Step): Step => ({
   ...stop,
   operations: [...blacklistOperations(v, node), ...stop.operations],
 });
@@ -88,18 +90,19 @@ const recordBlacklisting = ({ host, service }: BeNode, frontends: readonly strin
 function readmitStep(node: BeNode, frontends: readonly string[], unread: readonly string[] = []): Step {
   const removal: Operation = {
     kind: 'sql',
-    statement: { kind: 'removeFromBlacklist', ...nodeIdentity(node), frontends },
+    statement: { kind: 'removeFromBlacklist', ...nodeHostAndPort(node), frontends },
   };
   const operations = [...(frontends.length === 0 ? [] : [removal]), AWAIT_LOADS, recordBlacklisting(node, unread)];
   return nodeStep(node, 'readmit', 'it was taken out for a stop', operations);
 }
 
-const readmitWave = (steps: readonly Step[]): PlannerDecision | null => waveOrNull('take BEs off the blacklist', steps);
+const readmitWave = (steps: readonly Step[]): PlannerDecision | null =>
+  runStepsDecisionOrNull('take BEs off the blacklist', steps);
 
 /**
  * Returns the steps that take BEs off the blacklists again after `steps` have put them there; null if there are none.
  */
-export function unblacklistWaveFor(steps: readonly Step[], nodes: readonly BeNode[]): PlannerDecision | null {
+export function unblacklistWaveAfterSteps(steps: readonly Step[], nodes: readonly BeNode[]): PlannerDecision | null {
   const noted = new Map(
     steps
       .flatMap(({ operations }) => operations)
@@ -125,10 +128,12 @@ export const unblacklistAfterFailure = (v: ClusterView): PlannerDecision | null 
 function readmit(v: ClusterView, isDue: (node: BeNode) => boolean): PlannerDecision | null {
   if (v.rows === null) return null;
   const steps = allBackends(v).flatMap(node => {
-    const noted = recordedBlacklistFrontends(node);
+    const noted = frontendsAskedToBlacklist(node);
     if (noted.length === 0 || !isSelectedAndReachable(node) || !isDue(node)) return [];
-    const ours = blacklistingsOf(v.world, node).flatMap(({ frontend, by }) => (by === 'run' ? frontend : []));
-    const unread = ours.filter(frontend => blacklistOf(v.world, frontend) === null);
+    const ours = blacklistEntriesForBackend(v.world, node).flatMap(({ frontend, by }) =>
+      by === 'run' ? frontend : [],
+    );
+    const unread = ours.filter(frontend => blacklistOfFrontend(v.world, frontend) === null);
     const read = ours.filter(frontend => !unread.includes(frontend));
     return unread.length === noted.length ? [] : [readmitStep(node, read.toSorted(), unread)];
   });

@@ -3,35 +3,40 @@ import {
   type BeNode,
   type ClusterView,
   type FeNode,
+  frontendRoleDiffers,
   hasLostAllStorage,
   hasLostSomeStorage,
   hasUnfinishedJoin,
   isContainerRunning,
+  isContainerUpToDate,
   isNodeDown,
   isRunningOrRestarting,
   isSelectedAndReachable,
-  isUpToDate,
-  mayBeJoining,
+  mayFrontendBeJoining,
   peerFrontendsFor,
-  roleDiffers,
 } from '../world/cluster-view.ts';
-import { needsBulkCopy } from '../world/data-moves.ts';
+import { needsDataCopyBeforeRestart } from '../world/data-moves.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates.ts';
-import { nodeStatement, type Operation } from '../world/operation.ts';
+import { type Operation, sqlOperationForNode } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { hasMetadataOfDroppedFe } from '../world/world.ts';
 import {
-  activateOperation,
   addBackendOperation,
-  moveAndActivateOperations,
+  composeUpOperation,
+  moveDataAndComposeUpOperations,
   nodeStep,
-  refuseForNode,
+  refuseWithNodeProblem,
   restartOperation,
+  runStepsDecisionOrNull,
   stopOperation,
-  waveOrNull,
 } from './rule.ts';
-import { awaitNodes, mustKeepOldRelease, needsJoin, refuseLostContainer } from './start-nodes.ts';
-import { versionDiffers } from './upgrade.ts';
+import {
+  awaitNodes,
+  isFrontendWithoutMetadata,
+  mustKeepOldRelease,
+  refuseMissingContainerDuringUpgrade,
+} from './start-nodes.ts';
+import { nodeNeedsVersionChange } from './upgrade.ts';
 import { peerListDifference } from './without-restart.ts';
 
 export function moveMetadataAsideStep(node: FeNode, reason: string, gates: readonly SafetyGate[]): Step {
@@ -49,7 +54,7 @@ export function moveAsideUnusableMetadata(v: ClusterView): PlannerDecision | nul
     node =>
       isSelectedAndReachable(node) &&
       hasUnfinishedJoin(node) &&
-      !mayBeJoining(node) &&
+      !mayFrontendBeJoining(node) &&
       v.memory.started[node.key] === undefined,
   );
   if (first === undefined) return null;
@@ -57,7 +62,7 @@ export function moveAsideUnusableMetadata(v: ClusterView): PlannerDecision | nul
   const why = whyGateFails(joins, v);
   if (why !== null) return lostMajority(first, why);
   const gates: SafetyGate[] = [{ kind: 'already-down', node: first.key }, joins];
-  return waveOrNull('move aside the metadata of an interrupted join', [
+  return runStepsDecisionOrNull('move aside the metadata of an interrupted join', [
     moveMetadataAsideStep(first, 'join was cut off', gates),
   ]);
 }
@@ -74,7 +79,9 @@ export function moveAsideDroppedFeMetadata(v: ClusterView): PlannerDecision | nu
   });
   if (first === undefined) return null;
   const gates: SafetyGate[] = [{ kind: 'not-a-member', node: first.key }];
-  return waveOrNull('move aside the metadata of a dropped FE', [moveMetadataAsideStep(first, 'dropped', gates)]);
+  return runStepsDecisionOrNull('move aside the metadata of a dropped FE', [
+    moveMetadataAsideStep(first, 'dropped', gates),
+  ]);
 }
 
 /**
@@ -83,18 +90,18 @@ export function moveAsideDroppedFeMetadata(v: ClusterView): PlannerDecision | nu
  */
 export function registerFrontends(v: ClusterView): PlannerDecision | null {
   const lost = v.frontends.filter(
-    node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node) && isUpToDate(node),
+    node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node) && isContainerUpToDate(node),
   );
   const now = allowedToJoinNow(v, lost);
   if (lost.length > 0 && now.length === 0) return awaitJoining(v);
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     now.length === 1 ? 'register an FE' : 'register FEs',
     now.map(node => nodeStep(node, 'register', 'it runs and is not registered', [addFrontend(node)])),
   );
 }
 
 const addFrontend = (node: FeNode): Operation =>
-  nodeStatement(node, node.service.role === 'observer' ? 'addObserver' : 'addFollower');
+  sqlOperationForNode(node, node.service.role === 'observer' ? 'addObserver' : 'addFollower');
 
 /** Whether the cluster may hold data. If so, new FEs join one at a time, and before new BEs start. */
 const holdsData = ({ rows }: ClusterView): boolean =>
@@ -105,7 +112,9 @@ export function addNodes(v: ClusterView): PlannerDecision | null {
   const join = joinFrontends(v);
   if (join?.kind !== 'wave' || holdsData(v)) return join;
   const add = addBackends(v);
-  return add?.kind === 'wave' ? waveOrNull(`${join.title} and ${add.title}`, [...join.steps, ...add.steps]) : join;
+  return add?.kind === 'wave'
+    ? runStepsDecisionOrNull(`${join.title} and ${add.title}`, [...join.steps, ...add.steps])
+    : join;
 }
 
 /**
@@ -136,8 +145,8 @@ function joinFrontends(v: ClusterView): PlannerDecision | null {
   const waiting = v.frontends.filter(
     node =>
       isSelectedAndReachable(node) &&
-      !roleDiffers(node) &&
-      needsJoin(node) &&
+      !frontendRoleDiffers(node) &&
+      isFrontendWithoutMetadata(node) &&
       (node.container === null || isNodeDown(node)),
   );
   const order = [
@@ -146,12 +155,12 @@ function joinFrontends(v: ClusterView): PlannerDecision | null {
   ];
   const [first] = order;
   if (first === undefined) return null;
-  if (mustKeepOldRelease(v, first) && first.container === null) return refuseLostContainer(v, first);
+  if (mustKeepOldRelease(v, first) && first.container === null) return refuseMissingContainerDuringUpgrade(v, first);
   if (first.row !== null) return joinAgain(v, first);
   const fresh = order.filter(node => node.row === null && (node === first || !mustKeepOldRelease(v, node)));
   const now = allowedToJoinNow(v, fresh);
   if (now.length === 0) return awaitJoining(v);
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     now.length === 1 ? 'join an FE' : 'join FEs',
     now.map(node => nodeStep(node, 'join', 'it is new', [...startToJoin(v, node), addFrontend(node)])),
   );
@@ -159,7 +168,7 @@ function joinFrontends(v: ClusterView): PlannerDecision | null {
 
 const startToJoin = (v: ClusterView, node: FeNode): Operation[] => [
   { kind: 'writeState', host: node.host.address, peers: peerFrontendsFor(v, node.host.address) },
-  mustKeepOldRelease(v, node) ? restartOperation(node) : activateOperation(node),
+  mustKeepOldRelease(v, node) ? restartOperation(node) : composeUpOperation(node),
 ];
 
 function joinAgain(v: ClusterView, node: FeNode): PlannerDecision | null {
@@ -167,16 +176,16 @@ function joinAgain(v: ClusterView, node: FeNode): PlannerDecision | null {
   const why = whyGateFails(gate, v);
   if (why !== null) return lostMajority(node, why);
   const reason = 'its metadata is empty: it joins again under its name';
-  return waveOrNull('join an FE', [
+  return runStepsDecisionOrNull('join an FE', [
     nodeStep(node, 'join', reason, [...startToJoin(v, node), addFrontend(node)], [gate]),
   ]);
 }
 
 const lostMajority = (node: FeNode, why: string): PlannerDecision =>
-  refuseForNode(
+  refuseWithNodeProblem(
     node,
     'E_MAJORITY_LOST',
-    `${node.key} has ${needsJoin(node) ? 'lost its metadata' : 'metadata of an interrupted join'} and cannot join again: ${why}.`,
+    `${node.key} has ${isFrontendWithoutMetadata(node) ? 'lost its metadata' : 'metadata of an interrupted join'} and cannot join again: ${why}.`,
     'Start the followers that still have their metadata, then deploy again. If none has it, follow StarRocks’ metadata recovery by hand.',
   );
 
@@ -190,8 +199,8 @@ export function addBackends(v: ClusterView): PlannerDecision | null {
   );
   const early = missing.filter(node => mustKeepOldRelease(v, node));
   const [lost] = early.filter(node => node.container === null);
-  if (lost !== undefined) return refuseLostContainer(v, lost);
-  return waveOrNull(
+  if (lost !== undefined) return refuseMissingContainerDuringUpgrade(v, lost);
+  return runStepsDecisionOrNull(
     'add BEs',
     missing.map(node => {
       const start = startOf(v, node);
@@ -219,8 +228,8 @@ function writePeersIfNeeded(v: ClusterView, node: BeNode): Operation[] {
  * upgrade, when tablet balancing is off.
  */
 function startOf(v: ClusterView, node: BeNode): Operation[] {
-  if (versionDiffers(v, node) && node.container !== null)
+  if (nodeNeedsVersionChange(v, node) && node.container !== null)
     return isRunningOrRestarting(node) ? [] : [restartOperation(node)];
-  const goesOn = isRunningOrRestarting(node) && (isUpToDate(node) || needsBulkCopy(node));
-  return goesOn ? [] : [...writePeersIfNeeded(v, node), ...moveAndActivateOperations(node)];
+  const goesOn = isRunningOrRestarting(node) && (isContainerUpToDate(node) || needsDataCopyBeforeRestart(node));
+  return goesOn ? [] : [...writePeersIfNeeded(v, node), ...moveDataAndComposeUpOperations(node)];
 }

@@ -1,28 +1,28 @@
-import { storageWriteCheck } from '../world/by-sql/volume.ts';
+import { objectStorageWriteTestOperations } from '../world/by-sql/volume.ts';
 import {
   type ClusterView,
   type FeNode,
   isContainerRunning,
+  isContainerUpToDate,
   isRunningOrRestarting,
   isSelectedAndReachable,
-  isUpToDate,
-  mayBeJoining,
+  mayFrontendBeJoining,
 } from '../world/cluster-view.ts';
 import { majority, type SafetyGate, whyGateFails } from '../world/gates.ts';
 import { formerAddress } from '../world/moved-machines.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { moveMetadataAsideStep } from './join.ts';
 import {
-  activateOperation,
-  moveAndActivateOperations,
+  composeUpOperation,
+  moveDataAndComposeUpOperations,
   nodeStep,
   planProblem,
-  refuseForNode,
-  refuseIfAny,
-  waveOrNull,
+  refuseIfAnyProblems,
+  refuseWithNodeProblem,
+  runStepsDecisionOrNull,
 } from './rule.ts';
-import { canBeStarted, startReason, startWithOldContainerDefinition } from './start-nodes.ts';
-import { isBalancingSuspended, versionDiffers } from './upgrade.ts';
+import { canBeStarted, describeWhyNodeStarts, startWithOldContainerDefinition } from './start-nodes.ts';
+import { isBalancingSuspended, nodeNeedsVersionChange } from './upgrade.ts';
 
 const founderOf = (v: ClusterView): FeNode | undefined =>
   v.frontends.find(node => node.host.address === v.desired.master_host);
@@ -31,15 +31,16 @@ const founderOf = (v: ClusterView): FeNode | undefined =>
  * Moves aside the first FE's partial metadata if the creation of the cluster was interrupted. No other FE has metadata
  * yet, so it is safe to create the cluster again.
  */
-export function moveAsidePartialFounderMetadata(v: ClusterView): PlannerDecision | null {
+export function moveAsideFailedBootstrapMetadata(v: ClusterView): PlannerDecision | null {
   const founder = founderOf(v);
   if (v.rows !== null || founder === undefined || !isSelectedAndReachable(founder)) return null;
   const fe = founder.machine?.fe;
-  if (fe?.meta !== 'partial' || !fe.state.founding || fe.state.member !== null || mayBeJoining(founder)) return null;
+  if (fe?.meta !== 'partial' || !fe.state.founding || fe.state.member !== null || mayFrontendBeJoining(founder))
+    return null;
   if (v.memory.started[founder.key] !== undefined) return null;
   const gate: SafetyGate = { kind: 'nothing-founded', founder: founder.host.address };
   if (whyGateFails(gate, v) !== null) return null;
-  return waveOrNull('move aside the metadata of an interrupted founding', [
+  return runStepsDecisionOrNull('move aside the metadata of an interrupted founding', [
     moveMetadataAsideStep(founder, 'founding was cut off', [gate]),
   ]);
 }
@@ -61,13 +62,13 @@ export function bootstrapNewCluster(v: ClusterView): PlannerDecision | null {
   if (founder === undefined || !isSelectedAndReachable(founder)) {
     return blockedFounding(v, `${v.desired.master_host} is not among the chosen hosts`);
   }
-  if (mayBeJoining(founder) || (isRunningOrRestarting(founder) && isUpToDate(founder))) return null;
-  return waveOrNull('found the cluster', [
+  if (mayFrontendBeJoining(founder) || (isRunningOrRestarting(founder) && isContainerUpToDate(founder))) return null;
+  return runStepsDecisionOrNull('found the cluster', [
     nodeStep(
       founder,
       'found',
       'no FE exists yet',
-      [...storageWriteCheck(v, founder), activateOperation(founder)],
+      [...objectStorageWriteTestOperations(v, founder), composeUpOperation(founder)],
       [gate],
     ),
   ]);
@@ -99,7 +100,7 @@ const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
  * Refuses to go on if too few followers still have metadata to elect a leader. The others can only copy it from a
  * leader, so a person must decide whose metadata is right.
  */
-export function refuseLostMajority(v: ClusterView): PlannerDecision | null {
+export function refuseIfMetadataMajorityLost(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const voters = v.frontends.filter(node => {
     const fe = node.machine?.fe;
@@ -109,7 +110,7 @@ export function refuseLostMajority(v: ClusterView): PlannerDecision | null {
   const [first] = wiped;
   if (first === undefined || voters.length - wiped.length >= majority(voters.length)) return null;
   const names = wiped.map(node => node.host.address).join(', ');
-  return refuseForNode(
+  return refuseWithNodeProblem(
     first,
     'E_MAJORITY_LOST',
     `No leader answers, and ${wiped.length} of ${voters.length} followers have lost their metadata: ${names}.`,
@@ -122,17 +123,17 @@ export function refuseLostMajority(v: ClusterView): PlannerDecision | null {
  * metadata and FEs whose address has changed are left out, because they need a leader to join. Observers do not vote
  * and start later.
  */
-export function coldStart(v: ClusterView): PlannerDecision | null {
+export function coldStartFollowers(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const asleep = v.frontends.filter(
     node => node.machine?.fe.meta === 'whole' && formerAddress(node) === null && votes(node) && canBeStarted(node),
   );
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'start all followers together, because no leader answers',
     asleep.flatMap(node => {
       const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
-      if (!versionDiffers(v, node))
-        return [nodeStep(node, 'start', startReason(node), moveAndActivateOperations(node), gates)];
+      if (!nodeNeedsVersionChange(v, node))
+        return [nodeStep(node, 'start', describeWhyNodeStarts(node), moveDataAndComposeUpOperations(node), gates)];
       // Start with the old release: a cold start and a new release together would leave no way back.
       return startWithOldContainerDefinition(v, node, gates);
     }),
@@ -160,7 +161,7 @@ export function awaitLeader(v: ClusterView): PlannerDecision | null {
   const hint = hasUnreachedMachine(v)
     ? 'Make every machine reachable, then run this again.'
     : 'Restore the FE metadata. If a majority has lost it for good, follow StarRocks’ metadata recovery by hand.';
-  return refuseIfAny([planProblem('E_NO_LEADER', null, message, hint)]);
+  return refuseIfAnyProblems([planProblem('E_NO_LEADER', null, message, hint)]);
 }
 
 /** Waits for a leader only if tablet balancing is switched off. Otherwise the `rebalance` command has nothing to do. */

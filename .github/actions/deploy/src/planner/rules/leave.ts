@@ -6,6 +6,7 @@ import {
   type ClusterNode,
   type ClusterView,
   type FeNode,
+  frontendRoleDiffers,
   hasLostAllStorage,
   holdsNoTablets,
   isComputeNode,
@@ -14,25 +15,24 @@ import {
   isNodeDown,
   isSelectedAndReachable,
   needsNewContainerDefinition,
-  roleDiffers,
   unhealthyBackends,
 } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
 import { type SafetyGate, votingFrontendRows, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
 import { leaderTransferOperations, withGracefulExit } from '../world/graceful-exit.ts';
-import { nodeStatement, type Operation } from '../world/operation.ts';
+import { type Operation, sqlOperationForNode } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import type { HighReplicaTable } from '../world/world.ts';
+import type { TableWithTooManyReplicas } from '../world/world.ts';
 import {
-  frontendStopRank,
+  frontendStopOrder,
   nodeProblem,
   nodeStep,
-  postpone,
+  postponeChanges,
   removeContainerOperation,
+  runStepsDecisionOrNull,
   stopOperation,
   waitOrPostpone,
-  waitOrPostponeAll,
-  waveOrNull,
+  waitOrPostponeNodes,
 } from './rule.ts';
 
 /*
@@ -49,7 +49,9 @@ const registered = (node: ClusterNode): boolean => node.selected && node.row !==
 export function removeFrontends(v: ClusterView): PlannerDecision | null {
   const [first] = v.leavingFrontends
     .filter(registered)
-    .toSorted((a, b) => Number(isStopped(b)) - Number(isStopped(a)) || frontendStopRank(v, a) - frontendStopRank(v, b));
+    .toSorted(
+      (a, b) => Number(isStopped(b)) - Number(isStopped(a)) || frontendStopOrder(v, a) - frontendStopOrder(v, b),
+    );
   if (first === undefined) return null;
   const decision = isStopped(first) ? dropFrontend(v, first) : stopFrontend(v, first);
   const [unreached] = v.leavingFrontends.filter(node => registered(node) && node.machine === null && !isStopped(node));
@@ -73,7 +75,7 @@ const isStopped = (node: ClusterNode): boolean =>
 
 function stopFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   if (node.machine === null) {
-    return postpone([
+    return postponeChanges([
       nodeProblem(
         node,
         'E_UNREACHABLE',
@@ -112,7 +114,9 @@ function dropSecondOfTwo(
   const why = whyAnyGateFails(gates, v);
   if (why !== null) return waitOrPostpone(v, node, why, v.desired.timeouts.fe_ready, 'taken out');
   const operations = [...transfer, dropStatement(node), ...then.operations];
-  return waveOrNull('take one of two followers out', [nodeStep(node, then.action, then.reason, operations, gates)]);
+  return runStepsDecisionOrNull('take one of two followers out', [
+    nodeStep(node, then.action, then.reason, operations, gates),
+  ]);
 }
 
 /**
@@ -126,7 +130,7 @@ function postponeIfWrongLeader(v: ClusterView): PlannerDecision | null {
   if (leaderTransferOperations(v, leader).length > 0) return null;
   const { address } = stays.host;
   const pause = votingFrontendRows(v).length > 2 ? '' : ' The cluster does not answer meanwhile.';
-  return postpone([
+  return postponeChanges([
     nodeProblem(
       leader,
       'E_LEADER',
@@ -150,7 +154,7 @@ export function stopFrontendIfQuorumHolds(
   const gate: SafetyGate = { kind: 'quorum-without', node: node.key };
   const why = whyGateFails(gate, v);
   if (why !== null) return waitOrPostpone(v, node, why, v.desired.timeouts.fe_ready, words.what);
-  return waveOrNull(words.title, [
+  return runStepsDecisionOrNull(words.title, [
     nodeStep(node, 'stop', words.reason, withGracefulExit(v, node, [stopOperation(node)]), [gate]),
   ]);
 }
@@ -160,7 +164,7 @@ function dropFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   const reason = whyGateFails(gate, v);
   if (reason !== null) return waitOrPostpone(v, node, reason, v.desired.timeouts.fe_ready, 'removed');
   const operations = [...clearFrontend(node, 'removed'), dropStatement(node)];
-  return waveOrNull('remove an FE', [nodeStep(node, 'remove', NO_LONGER_DECLARED, operations, [gate])]);
+  return runStepsDecisionOrNull('remove an FE', [nodeStep(node, 'remove', NO_LONGER_DECLARED, operations, [gate])]);
 }
 
 function clearFrontend(node: FeNode, reason: string): Operation[] {
@@ -174,7 +178,7 @@ function clearFrontend(node: FeNode, reason: string): Operation[] {
 }
 
 const dropStatement = (node: FeNode): Operation =>
-  nodeStatement(node, node.row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower');
+  sqlOperationForNode(node, node.row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower');
 
 /**
  * Drains and drops dead BEs that cluster.yaml no longer names. This comes early, because they block every restart until
@@ -196,19 +200,19 @@ function drain(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null
   const [first] = together;
   if (first === undefined) return null;
   const kept = due.flatMap(node => tableReplicasProblem(v, node) ?? []);
-  if (kept.length > 0) return postpone(kept);
+  if (kept.length > 0) return postponeChanges(kept);
   const gate: SafetyGate = { kind: 'backends-without', nodes: together.map(node => node.key) };
   const reason = whyGateFails(gate, v);
   if (reason !== null)
-    return waitOrPostponeAll(v, due, () => reason, { limit: v.desired.timeouts.be_ready, what: 'removed' });
-  return waveOrNull(
+    return waitOrPostponeNodes(v, due, () => reason, { limit: v.desired.timeouts.be_ready, what: 'removed' });
+  return runStepsDecisionOrNull(
     'drain BEs that leave',
     together.map(node =>
       nodeStep(
         node,
         'drain',
         NO_LONGER_DECLARED,
-        [...noteDrain(node, node.row?.tablet_num ?? null), nodeStatement(node, 'decommissionBackend')],
+        [...noteDrain(node, node.row?.tablet_num ?? null), sqlOperationForNode(node, 'decommissionBackend')],
         [gate],
       ),
     ),
@@ -229,12 +233,12 @@ export function cancelDrains(v: ClusterView): PlannerDecision | null {
       node.row?.system_decommissioned === true &&
       !(holdsNoTablets(node) && needsNewContainerDefinition(node)),
   );
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'cancel drains',
     back.map(node =>
       nodeStep(node, 'undrain', 'it is in cluster.yaml', [
         ...noteDrain(node, null),
-        nodeStatement(node, 'cancelDecommission'),
+        sqlOperationForNode(node, 'cancelDecommission'),
       ]),
     ),
   );
@@ -245,7 +249,7 @@ export const removeBackends = (v: ClusterView): PlannerDecision | null => remove
 
 function removeDrained(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
   const empty = nodes.filter(node => registered(node) && whyGateFails({ kind: 'drained', node: node.key }, v) === null);
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'remove BEs that hold no tablets',
     empty.map(node => {
       const gate: SafetyGate = { kind: 'drained', node: node.key };
@@ -270,7 +274,7 @@ export function replaceLostBackends(v: ClusterView): PlannerDecision | null {
   const lost = unhealthyBackends(v).filter(
     node => hasLostAllStorage(node) && whyGateFails({ kind: 'replaced-elsewhere', node: node.key }, v) === null,
   );
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'drop BEs whose storage is gone',
     lost.map(node => {
       const { address: host } = node.host;
@@ -284,14 +288,14 @@ export function replaceLostBackends(v: ClusterView): PlannerDecision | null {
 }
 
 const dropBackend = (node: BeNode): Operation =>
-  nodeStatement(node, isComputeNode(node) ? 'dropComputeNode' : 'dropBackend');
+  sqlOperationForNode(node, isComputeNode(node) ? 'dropComputeNode' : 'dropBackend');
 
 /** Removes the containers of nodes that somebody dropped from the cluster by hand. */
 export function removeLeftoverContainers(v: ClusterView): PlannerDecision | null {
   const left = [...v.leavingFrontends, ...v.leavingBackends].filter(
     node => isSelectedAndReachable(node) && node.row === null && node.container !== null,
   );
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'remove containers of nodes that left the cluster',
     left.map((node): Step => {
       const gate: SafetyGate = { kind: 'not-a-member', node: node.key };
@@ -303,12 +307,12 @@ export function removeLeftoverContainers(v: ClusterView): PlannerDecision | null
 
 /** Waits until the leaving BEs are empty. This rule comes last, so that no other step waits days for a drain. */
 export const awaitDrains = (v: ClusterView): PlannerDecision | null =>
-  awaitEmptyBackends(
+  awaitBackendsDrained(
     v,
     v.leavingBackends.filter(node => registered(node) && node.row?.system_decommissioned === true),
   );
 
-export function awaitEmptyBackends(v: ClusterView, draining: readonly BeNode[]): PlannerDecision | null {
+export function awaitBackendsDrained(v: ClusterView, draining: readonly BeNode[]): PlannerDecision | null {
   if (draining.length === 0) return null;
   return {
     kind: 'wait',
@@ -324,11 +328,11 @@ export function awaitEmptyBackends(v: ClusterView, draining: readonly BeNode[]):
  * Takes an FE out of the cluster so that it can join again in its new role: an FE exits if it starts with another role
  * than its metadata has (seen on a real FE). One FE changes at a time, future followers first and the leader last.
  */
-export function changeRoles(v: ClusterView): PlannerDecision | null {
+export function changeFrontendRoles(v: ClusterView): PlannerDecision | null {
   const leader = v.rows?.leader;
   const rank = (node: FeNode) => (node.service.role === 'follower' ? 0 : node.host.address === leader ? 2 : 1);
   const [first] = v.frontends
-    .filter(node => isSelectedAndReachable(node) && roleDiffers(node))
+    .filter(node => isSelectedAndReachable(node) && frontendRoleDiffers(node))
     .toSorted((a, b) => Number(isNodeDown(b)) - Number(isNodeDown(a)) || rank(a) - rank(b));
   if (first === undefined) return null;
   const { address: host } = first.host;
@@ -350,7 +354,7 @@ export function changeRoles(v: ClusterView): PlannerDecision | null {
   if (why !== null) return waitOrPostpone(v, first, why, v.desired.timeouts.fe_ready, 'taken out to change its role');
   const out: Operation[] = [aside, dropStatement(first)];
   const operations = isContainerRunning(first) ? [stopOperation(first), ...out] : out;
-  return waveOrNull('take an FE out', [nodeStep(first, 'convert', reason, operations, [gate])]);
+  return runStepsDecisionOrNull('take an FE out', [nodeStep(first, 'convert', reason, operations, [gate])]);
 }
 
 /** The message names at most this many tables. The statements cover all of them. */
@@ -375,7 +379,10 @@ function tableReplicasProblem(v: ClusterView, node: BeNode): Problem | null {
 }
 
 /** Returns the statements that set the table's replica count, also for its future partitions. */
-function lowerReplicasSql({ database, table: name, kind }: HighReplicaTable, replicas: number): readonly string[] {
+function lowerReplicasSql(
+  { database, table: name, kind }: TableWithTooManyReplicas,
+  replicas: number,
+): readonly string[] {
   const table = [database, name].map(quoted).join('.');
   const set = (property: string): string => `SET ("${property}" = "${replicas}")`;
   switch (kind) {

@@ -5,22 +5,22 @@ import {
   type BeNode,
   type ClusterNode,
   type ClusterView,
+  emptiedStorageFolders,
   hasLostAllStorage,
   hasLostData,
   hasLostSomeStorage,
   isComputeNode,
   isNodeDown,
+  isRunningWithLostData,
   isSelectedAndReachable,
-  lostFolders,
-  runsWithoutData,
   unhealthyBackends,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import { describeUnmountedDisks, type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
 import { gatesOfOperations, type Operation } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
-import { outageOfRestart } from './outage.ts';
-import { nodeProblem, nodeStep, stopOperation, waveOrNull } from './rule.ts';
+import { describeOutageOfRestart } from './outage.ts';
+import { nodeProblem, nodeStep, runStepsDecisionOrNull, stopOperation } from './rule.ts';
 
 /*
  * A BE whose storage folder had data and is empty now does not start by itself, because the disk may only be unmounted.
@@ -29,10 +29,10 @@ import { nodeProblem, nodeStep, stopOperation, waveOrNull } from './rule.ts';
  */
 
 const backendsRunningWithoutData = (v: ClusterView): readonly BeNode[] =>
-  unhealthyBackends(v).filter(node => isSelectedAndReachable(node) && runsWithoutData(node));
+  unhealthyBackends(v).filter(node => isSelectedAndReachable(node) && isRunningWithLostData(node));
 
 const allowedOutage = (v: ClusterView, node: BeNode): string | null =>
-  v.desired.allow_outage ? outageOfRestart(v, node) : null;
+  v.desired.allow_outage ? describeOutageOfRestart(v, node) : null;
 
 const gateToStop = (v: ClusterView, node: BeNode): SafetyGate => ({
   kind: allowedOutage(v, node) === null ? 'others-stand-in' : 'others-healthy',
@@ -46,22 +46,22 @@ const gateToStop = (v: ClusterView, node: BeNode): SafetyGate => ({
 const whyCannotStop = (v: ClusterView, node: BeNode): string | null =>
   describeUnmountedDisks(node) ?? whyGateFails(gateToStop(v, node), v);
 
-export const STOP_WITHOUT_DATA_TITLE = 'stop a BE that has lost data';
+export const STOP_DATA_LOSS_BACKEND_TITLE = 'stop a BE that has lost data';
 
 /**
  * Stops a BE that runs although it has lost data. Queries fail while it runs, and go to other replicas once it has
  * stopped, so this rule precedes all other steps.
  */
-export function stopBackendWithoutData(v: ClusterView): PlannerDecision | null {
+export function stopBackendThatLostData(v: ClusterView): PlannerDecision | null {
   const node = backendsRunningWithoutData(v).find(one => whyCannotStop(v, one) === null);
   if (node === undefined) return null;
-  const reason = `${lostFolders(node).join(' and ')} is empty, so queries that read there fail`;
+  const reason = `${emptiedStorageFolders(node).join(' and ')} is empty, so queries that read there fail`;
   const stopped = nodeStep(node, 'stop', reason, [stopOperation(node)], [gateToStop(v, node)]);
-  return waveOrNull(STOP_WITHOUT_DATA_TITLE, [{ ...stopped, outage: allowedOutage(v, node) }]);
+  return runStepsDecisionOrNull(STOP_DATA_LOSS_BACKEND_TITLE, [{ ...stopped, outage: allowedOutage(v, node) }]);
 }
 
 const hadData = (node: BeNode): string =>
-  `${node.service.name} on ${node.host.address} had data in ${lostFolders(node).join(' and ')}, which is empty now`;
+  `${node.service.name} on ${node.host.address} had data in ${emptiedStorageFolders(node).join(' and ')}, which is empty now`;
 
 /** Returns the BEs that could start if their machines forgot that the empty folders had data. */
 const candidates = (v: ClusterView): readonly BeNode[] =>
@@ -73,7 +73,7 @@ const forget = (node: BeNode): Operation => ({
   kind: 'forgetDisks',
   host: node.host.address,
   service: node.service.name,
-  folders: lostFolders(node),
+  folders: emptiedStorageFolders(node),
 });
 
 /** Returns why the BE cannot do without its lost disks; null if it can. */
@@ -84,14 +84,14 @@ const whyDisksAreNeeded = (v: ClusterView, node: BeNode): string | null =>
  * Lets a BE start without its lost disks. Takes one BE at a time: the next one must not lose the replicas from which
  * the first one is repaired.
  */
-export function giveUpLostDisks(v: ClusterView): PlannerDecision | null {
+export function acceptLossOfBackendDisks(v: ClusterView): PlannerDecision | null {
   const node = candidates(v).find(one => whyDisksAreNeeded(v, one) === null);
   if (node === undefined) return null;
   const why = node.host.disks_lost === true ? 'cluster.yaml says that its data is lost' : 'other BEs have its tablets';
   // The BE starts in the next wave, like any other that is down.
   const operations = node.container === null ? [forget(node)] : [stopOperation(node), forget(node)];
-  return waveOrNull('give up lost disks', [
-    nodeStep(node, 'forget', `${lostFolders(node).join(' and ')} is empty, and ${why}`, operations),
+  return runStepsDecisionOrNull('give up lost disks', [
+    nodeStep(node, 'forget', `${emptiedStorageFolders(node).join(' and ')} is empty, and ${why}`, operations),
   ]);
 }
 
@@ -191,7 +191,9 @@ function stillRunning(v: ClusterView): Problem[] {
 
 /** Returns the problems with lost data that block a deploy; [] while the deploy can still stop a BE without data. */
 export const lostDataProblems = (v: ClusterView): Problem[] =>
-  stopBackendWithoutData(v) === null ? [...stillRunning(v), ...neededStorageProblems(v), ...neededDiskProblems(v)] : [];
+  stopBackendThatLostData(v) === null
+    ? [...stillRunning(v), ...neededStorageProblems(v), ...neededDiskProblems(v)]
+    : [];
 
 /** Returns the problem that refuses a restart or reboot: a data folder is empty, so the node would not start again. */
 export const dataMissingProblem = (node: ClusterNode): Problem =>

@@ -8,23 +8,36 @@ import {
   isSelectedAndReachable,
   needsNewContainerDefinition,
   type RunRequest,
-  selectsService,
+  requestIncludesService,
   unhealthyTabletBaseline,
 } from '../world/cluster-view.ts';
-import { type DataMove, dataCopyAt, mountedDataCopies, needsBulkCopy, pendingDataMoves } from '../world/data-moves.ts';
+import {
+  type DataMove,
+  findDataCopyByPath,
+  mountedDataCopies,
+  needsDataCopyBeforeRestart,
+  pendingDataMoves,
+} from '../world/data-moves.ts';
 import { backendDataBytes } from '../world/gates.ts';
 import type { Operation } from '../world/operation.ts';
 import { nodeServicesOf, undeclaredStorageFolders } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
-import type { DataCopy, ObservedMachine } from '../world/world.ts';
-import { nodesNeedingOutagePermission } from './outage.ts';
-import { describeDataMoves, nodeProblem, nodeStep, planProblem, postpone, waveOrNull } from './rule.ts';
-import { versionChange } from './upgrade.ts';
+import type { DataFolderCopy, ObservedMachine } from '../world/world.ts';
+import { nodesWhoseRestartCausesOutage } from './outage.ts';
+import {
+  describeDataMoves,
+  nodeProblem,
+  nodeStep,
+  planProblem,
+  postponeChanges,
+  runStepsDecisionOrNull,
+} from './rule.ts';
+import { pendingVersionChange } from './upgrade.ts';
 
 /*
  * These rules move existing data when cluster.yaml names another folder for it. The data does not contain its own path,
  * so a complete copy works as well. A BE has much data, which is copied while the BE runs, one BE at a time. Then the
- * BE stops, the rest is copied, and it starts with the copy (`moveAndActivateOperations`). The old folder keeps its
+ * BE stops, the rest is copied, and it starts with the copy (`moveDataAndComposeUpOperations`). The old folder keeps its
  * name until the leader has seen all tablets again.
  */
 
@@ -33,10 +46,10 @@ export function copyBackendData(v: ClusterView): PlannerDecision | null {
   const moving = v.backends.filter(
     node =>
       needsNewContainerDefinition(node) &&
-      !nodesNeedingOutagePermission(v).has(node) &&
+      !nodesWhoseRestartCausesOutage(v).has(node) &&
       pendingDataMoves(node.service, node.machine).length > 0,
   );
-  if (versionChange(v) !== null || moving.some(node => !needsBulkCopy(node))) return null;
+  if (pendingVersionChange(v) !== null || moving.some(node => !needsDataCopyBeforeRestart(node))) return null;
   const next = moving.find(node => missingRoom(node) === null);
   if (next !== undefined) {
     const folders = pendingDataMoves(next.service, next.machine);
@@ -49,9 +62,11 @@ export function copyBackendData(v: ClusterView): PlannerDecision | null {
       tablets: row?.tablet_num ?? 0,
       bytes: row === null ? null : backendDataBytes(row),
     };
-    return waveOrNull('copy the data of a BE', [nodeStep(next, 'copy', describeDataMoves(folders), [operation])]);
+    return runStepsDecisionOrNull('copy the data of a BE', [
+      nodeStep(next, 'copy', describeDataMoves(folders), [operation]),
+    ]);
   }
-  return moving.length === 0 ? null : postpone(moving.map(tooSmall));
+  return moving.length === 0 ? null : postponeChanges(moving.map(tooSmall));
 }
 
 const GB = 2 ** 30;
@@ -77,7 +92,7 @@ const tooSmall = (node: BeNode) =>
   );
 
 /** Whether the node is up again and, if it is a BE, the leader shows all the tablets that it had before the move. */
-function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataCopy[]): boolean {
+function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataFolderCopy[]): boolean {
   const { row } = node;
   if (row === null || !isNodeUp(node, v.memory)) return false;
   if (!('tablet_num' in row)) return true;
@@ -106,7 +121,7 @@ export function renameOldDataFolders(v: ClusterView): PlannerDecision | null {
       limit_seconds: v.desired.timeouts.be_ready,
     };
   }
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'rename old data folders',
     done.map(({ node, copies }) => {
       const names = copies.map(({ from, aside }) => `${from} becomes ${aside}`).join(', ');
@@ -119,7 +134,7 @@ export function renameOldDataFolders(v: ClusterView): PlannerDecision | null {
 /** Returns one problem for each data folder of the machine that cluster.yaml changes, and that no deploy can move. */
 export const unmovableDataProblems = (host: CompiledHost, machine: ObservedMachine, request: RunRequest): Problem[] =>
   nodeServicesOf(host)
-    .filter(({ name }) => selectsService(request, name))
+    .filter(({ name }) => requestIncludesService(request, name))
     .flatMap(service => [
       ...pendingDataMoves(service, machine).flatMap(move => {
         const why = whyDataCannotMove(host, machine, service, move);
@@ -157,7 +172,7 @@ function whyDataCannotMove(
 ): { readonly reason: string; readonly hint: string } | null {
   const { address } = host;
   const back = `put the old folder back: ${from}.`;
-  const copy = dataCopyAt(machine, to);
+  const copy = findDataCopyByPath(machine, to);
   if (machine.taken?.includes(to) || (copy !== undefined && copy.from !== from)) {
     const key = service.kind === 'fe' ? 'image/VERSION' : 'cluster_id';
     const own = `If you have copied the data there while the node was stopped, name the folder that has the file ${key}, and give ${from} another name.`;

@@ -5,14 +5,14 @@ import {
   backendsStayingAtOldAddress,
   formerAddress,
   hasRecentHeartbeat,
-  hasTabletsToKeep,
   movedBackends,
   movedNodes,
-  possibleFormerRegistrations,
+  mustKeepTabletsOnReaddress,
+  possibleOldBackendRows,
 } from '../world/moved-machines.ts';
 import { memberEndpoint, renameHostSql } from '../world/rows.ts';
 import type { PlannerDecision } from '../world/step.ts';
-import { nodeProblem, nodeStep, waveOrNull } from './rule.ts';
+import { nodeProblem, nodeStep, runStepsDecisionOrNull } from './rule.ts';
 
 /**
  * Tells StarRocks the new address of a BE's machine, so that the BE keeps its id and its tablets. Registered anew, it
@@ -23,7 +23,7 @@ export function updateBackendAddresses(v: ClusterView): PlannerDecision | null {
   const moved = movedBackends(v);
   // ALTER SYSTEM MODIFY BACKEND HOST takes no port, so the BEs of one machine get their new address one at a time.
   const first = moved.filter(({ node }, at) => moved.findIndex(one => one.node.host === node.host) === at);
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'tell StarRocks the new addresses of BEs',
     first.map(({ node, from }) => {
       const { address: to } = node.host;
@@ -63,7 +63,9 @@ const aliveAtOldAddress = (v: ClusterView): Problem[] =>
 const withOtherPorts = (v: ClusterView): Problem[] =>
   v.backends.flatMap(node => {
     const from =
-      node.row === null && isSelectedAndReachable(node) && hasTabletsToKeep(v, node) ? formerAddress(node) : null;
+      node.row === null && isSelectedAndReachable(node) && mustKeepTabletsOnReaddress(v, node)
+        ? formerAddress(node)
+        : null;
     const isKnown = movedNodes(v).some(one => one.node === node);
     const ports = from === null || isKnown ? [] : backendsStayingAtOldAddress(v, from).map(row => row.heartbeat_port);
     if (ports.length === 0) return [];
@@ -82,7 +84,7 @@ const withOtherPorts = (v: ClusterView): Problem[] =>
 const partlyMovedMachines = (v: ClusterView): Problem[] =>
   movedNodes(v).flatMap(({ node, row }) => {
     const others =
-      !isFrontend(node) && isSelectedAndReachable(node) && hasTabletsToKeep(v, node)
+      !isFrontend(node) && isSelectedAndReachable(node) && mustKeepTabletsOnReaddress(v, node)
         ? backendsStayingAtOldAddress(v, row.host)
         : [];
     if (others.length === 0) return [];
@@ -97,7 +99,7 @@ const partlyMovedMachines = (v: ClusterView): Problem[] =>
 
 const unknownFormerAddress = (v: ClusterView): Problem[] =>
   v.backends.filter(isSelectedAndReachable).flatMap(node => {
-    const [row] = possibleFormerRegistrations(v, node);
+    const [row] = possibleOldBackendRows(v, node);
     if (row === undefined) return [];
     return nodeProblem(
       node,

@@ -12,7 +12,7 @@ import {
 import { pendingDataMoves } from '../world/data-moves.ts';
 import { majority, maxBackendsDown, votingFrontendRows } from '../world/gates.ts';
 import { memoize } from '../world/memoize.ts';
-import { nodeProblem, postpone, type Rule } from './rule.ts';
+import { nodeProblem, postponeChanges, type Rule } from './rule.ts';
 
 /*
  * Some restarts cause an outage in any order, because no other node can take over. They need `allow_outage: true`,
@@ -20,11 +20,11 @@ import { nodeProblem, postpone, type Rule } from './rule.ts';
  */
 
 /** Describes what is unavailable while the node is down; null if other nodes take over. */
-export const outageOfRestart = (v: ClusterView, node: FeNode | BeNode): string | null =>
+export const describeOutageOfRestart = (v: ClusterView, node: FeNode | BeNode): string | null =>
   isFrontend(node) ? outageOfFrontend(v, node) : outageOfBackend(v, node);
 
 /** Names the outage while one voting follower is away; null if the others are a majority. */
-export function outageWithoutOneFollower(v: ClusterView): string | null {
+export function describeOutageIfFollowerStops(v: ClusterView): string | null {
   const voters = votingFrontendRows(v).length;
   return voters - 1 < majority(voters) ? 'the whole cluster: without this FE no majority of followers remains' : null;
 }
@@ -33,7 +33,7 @@ export const describeUnavailableData = (nodes: readonly BeNode[], replicas: numb
   `the data on ${nodes.map(node => node.key).join(', ')}: too few replicas of each tablet (${replicas})`;
 
 const outageOfFrontend = (v: ClusterView, { service }: FeNode): string | null =>
-  service.role === 'follower' ? outageWithoutOneFollower(v) : null;
+  service.role === 'follower' ? describeOutageIfFollowerStops(v) : null;
 
 function outageOfBackend(v: ClusterView, node: BeNode): string | null {
   if (isComputeNode(node)) {
@@ -57,27 +57,27 @@ function outageOfMove(
 }
 
 /** Returns the nodes that must not restart because cluster.yaml does not allow the outage, each with that outage. */
-export const nodesNeedingOutagePermission = memoize((v: ClusterView): ReadonlyMap<ClusterNode, string> => {
+export const nodesWhoseRestartCausesOutage = memoize((v: ClusterView): ReadonlyMap<ClusterNode, string> => {
   const held = new Map<ClusterNode, string>();
   if (v.desired.allow_outage || v.rows === null) return held;
   for (const node of [...v.frontends, ...v.backends]) {
-    const outage = isNodeDown(node) ? null : (outageOfRestart(v, node) ?? outageOfMove(v, node));
+    const outage = isNodeDown(node) ? null : (describeOutageOfRestart(v, node) ?? outageOfMove(v, node));
     if (outage !== null) held.set(node, outage);
   }
   return held;
 });
 
 /** Returns the rule that postpones each of these nodes whose restart would cause a forbidden outage. */
-export const postponeForOutage =
+export const postponeRestartsCausingOutage =
   (nodes: readonly ClusterNode[]): Rule =>
   v => {
     const waiting = nodes.flatMap(node => {
-      const outage = nodesNeedingOutagePermission(v).get(node);
+      const outage = nodesWhoseRestartCausesOutage(v).get(node);
       const what = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage}.`;
       const hint = outage === outageOfMove(v, node) ? MOVE_HINT : OUTAGE_HINT;
       return outage === undefined ? [] : [nodeProblem(node, 'E_OUTAGE', what, hint)];
     });
-    return waiting.length === 0 ? null : postpone(waiting);
+    return waiting.length === 0 ? null : postponeChanges(waiting);
   };
 
 const MOVE_HINT =

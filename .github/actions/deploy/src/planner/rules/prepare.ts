@@ -3,15 +3,15 @@ import {
   type ClusterNode,
   type ClusterView,
   isContainerRunning,
+  isContainerUpToDate,
   isSelectedAndReachable,
-  isUpToDate,
   staleFiles,
 } from '../world/cluster-view.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import type { ObservedMachine } from '../world/world.ts';
-import { machineStep, pullOperation, stageOperation, waveOrNull } from './rule.ts';
+import { machineStep, pullImageOperation, runStepsDecisionOrNull, uploadFilesOperation } from './rule.ts';
 import { keepsOldContainerDefinition } from './upgrade.ts';
-import { refreshableFiles } from './without-restart.ts';
+import { filesReplaceableWithoutRestart } from './without-restart.ts';
 
 /** Uploads files and pulls images everywhere before the first node stops, so that a failure takes no service down. */
 export function uploadFilesAndPullImages(v: ClusterView): PlannerDecision | null {
@@ -32,15 +32,18 @@ export function uploadFilesAndPullImages(v: ClusterView): PlannerDecision | null
       ...(upload ? [stale.length === 1 ? '1 file differs' : `${stale.length} files differ`] : []),
       ...images.map(image => `${image} is missing`),
     ];
-    const operations = [...(upload ? [stageOperation(host)] : []), ...images.map(image => pullOperation(host, image))];
+    const operations = [
+      ...(upload ? [uploadFilesOperation(host)] : []),
+      ...images.map(image => pullImageOperation(host, image)),
+    ];
     return [machineStep(host.address, 'prepare', reasons.join(', '), operations)];
   });
-  return waveOrNull('upload the files and pull the images', steps);
+  return runStepsDecisionOrNull('upload the files and pull the images', steps);
 }
 
 /** Whether this run may start or restart the node with its declared container definition. */
 const startsAnew = (v: ClusterView, node: ClusterNode): boolean =>
-  !keepsOldContainerDefinition(v, node) && !(isUpToDate(node) && isContainerRunning(node));
+  !keepsOldContainerDefinition(v, node) && !(isContainerUpToDate(node) && isContainerRunning(node));
 
 function lacksSomething(v: ClusterView, node: ClusterNode): boolean {
   const { machine, service } = node;
@@ -52,6 +55,6 @@ function lacksSomething(v: ClusterView, node: ClusterNode): boolean {
 function needsUpload(v: ClusterView, node: ClusterNode, machine: ObservedMachine): boolean {
   const { host } = node;
   if (machine.staged.includes(host.digest)) return false;
-  if (!startsAnew(v, node)) return refreshableFiles(v, host, machine).length > 0;
-  return !isUpToDate(node) || staleFiles(host, machine).length > 0;
+  if (!startsAnew(v, node)) return filesReplaceableWithoutRestart(v, host, machine).length > 0;
+  return !isContainerUpToDate(node) || staleFiles(host, machine).length > 0;
 }

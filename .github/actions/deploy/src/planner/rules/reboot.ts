@@ -21,18 +21,18 @@ import { withGracefulExit } from '../world/graceful-exit.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { blacklistOperations } from './blacklist.ts';
 import { dataMissingProblem } from './lost-disks.ts';
-import { describeUnavailableData, OUTAGE_HINT, outageWithoutOneFollower } from './outage.ts';
+import { describeOutageIfFollowerStops, describeUnavailableData, OUTAGE_HINT } from './outage.ts';
 import { startContainerStep } from './repair.ts';
 import {
   machineStep,
   planProblem,
-  refuseForNode,
-  refuseIfAny,
+  refuseIfAnyProblems,
+  refuseWithNodeProblem,
+  runStepsDecisionOrNull,
   stopOperation,
   waitOrPostpone,
-  waveOrNull,
 } from './rule.ts';
-import { needsJoin } from './start-nodes.ts';
+import { isFrontendWithoutMetadata } from './start-nodes.ts';
 
 /** Whether an earlier run was killed before it had rebooted all its machines. */
 const wasCutOff = (v: ClusterView): boolean =>
@@ -47,7 +47,7 @@ function toReboot(v: ClusterView): ReachedMachine[] {
 
 /** Refuses a reboot that would fail on one of the machines, before any node stops. */
 export function refuseReboot(v: ClusterView): PlannerDecision | null {
-  return refuseIfAny([
+  return refuseIfAnyProblems([
     ...inMaintenance(v),
     ...ownMachine(v),
     ...selectedMachines(v).flatMap(one => [
@@ -117,7 +117,9 @@ const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Prob
  */
 const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Problem[] =>
   [
-    ...v.frontends.filter(node => needsJoin(node) && node.machine?.fe.state.member !== null && isNodeDown(node)),
+    ...v.frontends.filter(
+      node => isFrontendWithoutMetadata(node) && node.machine?.fe.state.member !== null && isNodeDown(node),
+    ),
     ...v.backends.filter(node => node.selected && hasLostData(node)),
   ]
     .filter(node => node.host.address === address)
@@ -127,14 +129,14 @@ const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Pro
  * Marks each machine as due before the first one reboots. If this run is killed, the next run reads the marks and
  * reboots only the remaining machines.
  */
-export function planReboots(v: ClusterView): PlannerDecision | null {
+export function markMachinesForReboot(v: ClusterView): PlannerDecision | null {
   if (v.memory.rebooting !== undefined) return null;
   const isCutOff = wasCutOff(v);
   const step = ({ address: host }: CompiledHost) =>
     machineStep(host, 'track', isCutOff ? 'an interrupted run has left it' : 'requested for this run', [
       { kind: 'planReboot', host },
     ]);
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'save which machines are to reboot',
     toReboot(v).map(({ host }) => step(host)),
   );
@@ -160,7 +162,7 @@ function startRebooted(v: ClusterView, title: string, nodes: readonly ClusterNod
       isNodeDown(node) &&
       node.host !== next,
   );
-  return waveOrNull(title, asleep.map(startContainerStep));
+  return runStepsDecisionOrNull(title, asleep.map(startContainerStep));
 }
 
 export const startRebootedFrontends = (v: ClusterView): PlannerDecision | null =>
@@ -170,7 +172,7 @@ export const startRebootedBackends = (v: ClusterView): PlannerDecision | null =>
 
 /** Marks a machine as done only after its nodes are up, so that the run after a killed one still waits for them. */
 export const markRebootsDone = (v: ClusterView): PlannerDecision | null =>
-  waveOrNull(
+  runStepsDecisionOrNull(
     'save which machines have rebooted',
     selectedMachines(v)
       .filter(({ machine }) => machine.reboot === 'back')
@@ -190,7 +192,7 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
   const nodes = [...(frontend === undefined ? [] : [frontend]), ...backends];
   const [first] = nodes;
   if (first !== undefined && outages.length > 0 && !v.desired.allow_outage) {
-    return refuseForNode(
+    return refuseWithNodeProblem(
       first,
       'E_OUTAGE',
       `Rebooting ${address} causes an outage of ${outages.join(' and of ')}.`,
@@ -208,7 +210,7 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
   const { before = '' } = v.request;
   if (before !== '' && v.memory.rebooting?.includes(address) !== true) {
     const operation = { kind: 'runCommand', host: address, command: before } as const;
-    return waveOrNull('run your command', [machineStep(address, 'command', before, [operation], gates)]);
+    return runStepsDecisionOrNull('run your command', [machineStep(address, 'command', before, [operation], gates)]);
   }
   const running = backends.filter(isRunningOrRestarting);
   const stopFrontend =
@@ -231,7 +233,7 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
     },
   ];
   const outage = outages.length > 0 ? outages.join(' and of ') : null;
-  return waveOrNull('reboot a machine', [
+  return runStepsDecisionOrNull('reboot a machine', [
     machineStep(address, 'reboot', 'requested for this run', operations, gates, outage),
   ]);
 }
@@ -261,7 +263,7 @@ function outagesOf(v: ClusterView, frontend: FeNode | undefined, backends: reado
   const lost = storing(backends).filter(node => !isNodeDown(node));
   const replicas = v.desired.default_replication_num;
   return [
-    votes ? outageWithoutOneFollower(v) : null,
+    votes ? describeOutageIfFollowerStops(v) : null,
     lost.length > maxBackendsDown(replicas) ? describeUnavailableData(lost, replicas) : null,
   ].filter(outage => outage !== null);
 }

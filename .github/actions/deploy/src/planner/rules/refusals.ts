@@ -1,13 +1,13 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
-import { HAS_ROOT_RIGHTS, lacksRoot, NOT_IN_OTHER_CLUSTER } from '../conditions/access.ts';
+import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER, sshUserLacksRoot } from '../conditions/access.ts';
 import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
 import { CLOCK_MATCHES_FRONTENDS } from '../conditions/clock.ts';
 import {
   blockingConditionProblems,
-  type Condition,
+  type DeployTaskOnMachine,
   evaluateCondition,
-  type MachineTask,
+  type MachineCondition,
 } from '../conditions/condition.ts';
 import { DOCKER_WORKS } from '../conditions/docker.ts';
 import {
@@ -15,31 +15,31 @@ import {
   type ClusterNode,
   type ClusterView,
   clusterIdOf,
-  dataFitsCluster,
   isContainerHealthy,
   isContainerRunning,
+  isContainerUpToDate,
   isRunningOrRestarting,
-  isUpToDate,
+  isRunningWithLostData,
+  nodeDataMatchesClusterId,
   type ReachedMachine,
-  runsWithoutData,
+  requestIncludesHost,
   selectedMachines,
-  selectsHost,
   staleFiles,
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand } from '../world/data-moves.ts';
 import { majority } from '../world/gates.ts';
 import { machineAddressOfMember } from '../world/host-names.ts';
 import { memoize } from '../world/memoize.ts';
-import { hasNoNodes, isTool, nodeServicesOf } from '../world/placement.ts';
+import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
 import { renameHostSql } from '../world/rows.ts';
-import { asFailure, type PostponedChange } from '../world/step.ts';
-import { answeredByForeignFe, markerOfOtherCluster, undeclaredMembers } from '../world/strangers.ts';
+import { asFailingPostponedChange, type PostponedChange } from '../world/step.ts';
+import { areRowsFromUnmanagedFe, deployMarkerOfOtherCluster, undeclaredMembers } from '../world/strangers.ts';
 import type { ObservedMachine, World } from '../world/world.ts';
 import { dataMissingProblem, lostDataProblems, lostStorageProblems } from './lost-disks.ts';
 import { unmovableDataProblems } from './move-data.ts';
 import { addressChangeProblems } from './new-address.ts';
 import { planProblem } from './rule.ts';
-import { versionChange, versionProblems } from './upgrade.ts';
+import { pendingVersionChange, versionProblems } from './upgrade.ts';
 
 /** A check that returns reasons to refuse a deploy. `chosen` are the reachable machines that the run may change. */
 type Refusal = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Problem[];
@@ -56,9 +56,9 @@ export const deployRefusals = memoize((v: ClusterView): readonly Problem[] => {
 });
 
 /** Returns the problems of single machines, which a deploy skips; [] if the whole deploy is refused. */
-export const singleMachineProblems = memoize((v: ClusterView): readonly PostponedChange[] =>
+export const problemsOfSkippedMachines = memoize((v: ClusterView): readonly PostponedChange[] =>
   maySkipMachines(v) && deployRefusals(v).length === 0
-    ? problemsOfEach(v).flatMap(({ broken, byHand }) => [...broken.map(asFailure), ...byHand])
+    ? problemsOfEach(v).flatMap(({ broken, byHand }) => [...broken.map(asFailingPostponedChange), ...byHand])
     : [],
 );
 
@@ -105,7 +105,7 @@ function startsWithoutData({ request: { intent }, frontends, backends }: Cluster
   return [...frontends, ...backends].filter(
     node =>
       node.selected &&
-      ((starts && foldersMovedByHand(node).length > 0) || (intent === 'restart' && runsWithoutData(node))),
+      ((starts && foldersMovedByHand(node).length > 0) || (intent === 'restart' && isRunningWithLostData(node))),
   );
 }
 
@@ -113,7 +113,7 @@ function startsWithoutData({ request: { intent }, frontends, backends }: Cluster
 function unmetConditions(
   v: ClusterView,
   { host, machine }: ReachedMachine,
-  conditions: readonly Condition[],
+  conditions: readonly MachineCondition[],
 ): readonly Problem[] {
   const examined = { host, machine, fleet: v };
   const needed = conditions.filter(({ before, on }) => tasksOf(host, machine, on).some(task => task === before));
@@ -128,7 +128,11 @@ function unmetConditions(
  * only an FE's start counts as a start. Starting nodes without new files counts as a change only if `deploy_dir` is
  * unwritable, so that a broken data disk does not keep the machine's other nodes down.
  */
-function tasksOf(host: CompiledHost, machine: ObservedMachine, on: Condition['on']): readonly MachineTask[] {
+function tasksOf(
+  host: CompiledHost,
+  machine: ObservedMachine,
+  on: MachineCondition['on'],
+): readonly DeployTaskOnMachine[] {
   const starts = nodeServicesOf(host).some(({ kind, name, digest }) => {
     const container = machine.containers.find(({ service }) => service === name);
     return (on !== 'fe' || kind === 'fe') && (container?.state !== 'running' || container.digest !== digest);
@@ -139,7 +143,7 @@ function tasksOf(host: CompiledHost, machine: ObservedMachine, on: Condition['on
 }
 
 const withRoot = (all: readonly ReachedMachine[]): ReachedMachine[] =>
-  all.filter(({ host, machine }) => !lacksRoot(host, machine));
+  all.filter(({ host, machine }) => !sshUserLacksRoot(host, machine));
 
 interface CachedProblems {
   readonly host: CompiledHost;
@@ -176,7 +180,7 @@ const problemsOfEach = (v: ClusterView): MachineProblems[] =>
 const maySkipMachines = (v: ClusterView): boolean =>
   v.request.intent === 'converge' &&
   (v.rows !== null || isElecting(v)) &&
-  versionChange(v) === null &&
+  pendingVersionChange(v) === null &&
   [...v.leavingFrontends, ...v.leavingBackends].every(node => node.row === null);
 
 /** Whether the FEs find a leader by themselves, as after a restart of the last one. */
@@ -215,7 +219,7 @@ const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
 
 /** Reports the machines whose SSH user lacks root rights, with one problem for each user name. */
 function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Problem[] {
-  const found = all.filter(({ host, machine }) => lacksRoot(host, machine));
+  const found = all.filter(({ host, machine }) => sshUserLacksRoot(host, machine));
   const first = new Map(found.map(one => [one.host.ssh.user, one]));
   return [...first.values()].flatMap(one => {
     const same = found.filter(({ host }) => host.ssh.user === one.host.ssh.user).map(({ host }) => host.address);
@@ -234,7 +238,7 @@ const clocks: Refusal = (v, chosen) =>
 /** Refuses to deploy while the cluster has members that neither cluster.yaml nor its history in git names. */
 const unknownMembers: Refusal = v =>
   // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
-  (answeredByForeignFe(v) ? [] : undeclaredMembers(v)).map(one =>
+  (areRowsFromUnmanagedFe(v) ? [] : undeclaredMembers(v)).map(one =>
     planProblem(one.code, machineAddressOfMember(one), one.message, one.hint),
   );
 
@@ -249,7 +253,7 @@ const movedFrontendPorts: Refusal = v => {
     // An FE that listens on the declared port has not changed it. It may be silent because the majority was just lost.
     const listens = node.machine?.listeners.some(one => one.port === query_port && one.service === node.service.name);
     // The FE is healthy on its old ports, and silent on the declared one.
-    if (silent && listens !== true && node.selected && isContainerHealthy(node) && !isUpToDate(node)) {
+    if (silent && listens !== true && node.selected && isContainerHealthy(node) && !isContainerUpToDate(node)) {
       const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
       return [planProblem('E_FE_PORT_MOVED', node.host.address, message, hint)];
     }
@@ -264,7 +268,7 @@ const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
   const here = [host, ...v.world.leaving.filter(one => one.address === host.address)];
   const named = new Set<string>(here.flatMap(nodeServicesOf).map(({ name }) => name));
   return machine.containers
-    .filter(({ service }) => !named.has(service) && !isTool(service))
+    .filter(({ service }) => !named.has(service) && !isProxyOrMonitoringService(service))
     .map(container =>
       planProblem(
         'E_UNDECLARED',
@@ -279,7 +283,8 @@ const otherClusterId: Refusal = v => {
   const id = v.rows?.frontends[0]?.cluster_id;
   if (id === undefined) return [];
   const foreign = (node: ClusterNode): boolean =>
-    !dataFitsCluster(v, node) && (node.machine === null || markerOfOtherCluster(node.machine, v.desired) === null);
+    !nodeDataMatchesClusterId(v, node) &&
+    (node.machine === null || deployMarkerOfOtherCluster(node.machine, v.desired) === null);
   return [...v.frontends, ...v.backends]
     .filter(foreign)
     .map(node =>
@@ -326,12 +331,12 @@ const DEPLOY_CHECKS: readonly Refusal[] = [
 ];
 
 /** Returns the view in which machines with a problem of their own are not selected, so that a deploy skips them. */
-export const withoutBlockedMachines = memoize((v: ClusterView): ClusterView => {
-  const held = new Set(singleMachineProblems(v).map(({ host }) => host));
+export const deselectMachinesWithProblems = memoize((v: ClusterView): ClusterView => {
+  const held = new Set(problemsOfSkippedMachines(v).map(({ host }) => host));
   if (held.size === 0) return v;
   const { desired, world, request, memory } = v;
   const all = [...desired.hosts, ...world.leaving].map(({ address }) => address);
-  const hosts = all.filter(address => !held.has(address) && selectsHost(request, address));
+  const hosts = all.filter(address => !held.has(address) && requestIncludesHost(request, address));
   return buildView({ desired, world, memory, request: { ...request, hosts: new Set(hosts) } });
 });
 

@@ -9,49 +9,51 @@ import {
   isContainerRunning,
   isNodeDown,
   isSelectedAndReachable,
-  selectsHost,
-  selectsService,
+  requestIncludesHost,
+  requestIncludesService,
 } from '../world/cluster-view.ts';
-import { type SafetyGate, votesNeededForDrop, votingFrontendRows, whyGateFails } from '../world/gates.ts';
-import { machineAddressOfMember, renamedMembers } from '../world/host-names.ts';
+import { type SafetyGate, votesNeededToDropFollower, votingFrontendRows, whyGateFails } from '../world/gates.ts';
+import { machineAddressOfMember, membersRegisteredByHostName } from '../world/host-names.ts';
 import { memberEndpoint } from '../world/rows.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';
 import { stopFrontendIfQuorumHolds } from './leave.ts';
-import { outageOfRestart } from './outage.ts';
+import { describeOutageOfRestart } from './outage.ts';
 import {
   addBackendOperation,
-  frontendStopRank,
+  frontendStopOrder,
   machineStep,
   nodeStep,
   planProblem,
-  refuseForNode,
-  refuseIfAny,
+  refuseIfAnyProblems,
+  refuseWithNodeProblem,
   restartOperation,
+  runStepsDecisionOrNull,
   stopOperation,
   waitOrPostpone,
-  waveOrNull,
 } from './rule.ts';
 
 /**
  * Refuses `register` and `drop` if a declared node is registered under a host name. Both commands match nodes by
  * address, so they would register that node twice, or drop it.
  */
-export function refuseRenamedNodes(v: ClusterView): PlannerDecision | null {
+export function refuseNodesRegisteredByHostName(v: ClusterView): PlannerDecision | null {
   const { request } = v;
-  const problems = renamedMembers(v)
+  const problems = membersRegisteredByHostName(v)
     .filter(({ row, nodes, isReplaced }) =>
-      request.intent === 'drop' ? !isReplaced && selectsHost(request, row.host) : nodes.some(node => node.selected),
+      request.intent === 'drop'
+        ? !isReplaced && requestIncludesHost(request, row.host)
+        : nodes.some(node => node.selected),
     )
     .map(one => planProblem('E_RENAMED', machineAddressOfMember(one), one.message, one.hint));
-  return refuseIfAny(problems);
+  return refuseIfAnyProblems(problems);
 }
 
 /** Registers BEs that run but are missing from SHOW BACKENDS. */
 export function registerBackends(v: ClusterView): PlannerDecision | null {
   const lost = v.backends.filter(node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node));
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'register BEs',
     lost.map(node => nodeStep(node, 'register', 'it runs and is not registered', [addBackendOperation(node)])),
   );
@@ -71,10 +73,10 @@ const asleep = (node: ClusterNode): boolean =>
 
 /** Starts all FEs together, because they open their ports only when a majority runs. */
 export const startExistingFeContainers = (v: ClusterView): PlannerDecision | null =>
-  waveOrNull('start FEs', v.frontends.filter(asleep).map(startContainerStep));
+  runStepsDecisionOrNull('start FEs', v.frontends.filter(asleep).map(startContainerStep));
 
 export const startExistingBeContainers = (v: ClusterView): PlannerDecision | null =>
-  waveOrNull('start BEs', v.backends.filter(asleep).map(startContainerStep));
+  runStepsDecisionOrNull('start BEs', v.backends.filter(asleep).map(startContainerStep));
 
 /** Stops the chosen nodes: BEs first, then observers and followers, and the leader last. */
 export function stopSelectedNodes(v: ClusterView): PlannerDecision | null {
@@ -92,7 +94,7 @@ const stopStep = (node: ClusterNode, reason: string, gates: readonly SafetyGate[
 function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonly FeNode[]): PlannerDecision | null {
   const reason = 'the whole cluster is stopped';
   const stop = (title: string, nodes: readonly ClusterNode[]) =>
-    waveOrNull(
+    runStepsDecisionOrNull(
       title,
       nodes.map(node => stopStep(node, reason)),
     );
@@ -106,8 +108,8 @@ function stopBackend(v: ClusterView, backends: readonly BeNode[]): PlannerDecisi
   const [first] = backends;
   if (first === undefined) return null;
   const gate: SafetyGate = { kind: 'replicas-without', nodes: [first.key] };
-  if (!isNodeDown(first) && !isComputeNode(first) && outageOfRestart(v, first) !== null) {
-    return refuseForNode(
+  if (!isNodeDown(first) && !isComputeNode(first) && describeOutageOfRestart(v, first) !== null) {
+    return refuseWithNodeProblem(
       first,
       'E_OUTAGE',
       `Stopping ${first.key} makes its data unavailable: there are too few replicas of each tablet.`,
@@ -116,12 +118,12 @@ function stopBackend(v: ClusterView, backends: readonly BeNode[]): PlannerDecisi
   }
   const reason = whyGateFails(gate, v);
   return reason === null
-    ? waveOrNull('stop a BE', [stopStep(first, 'requested for this run', [gate])])
+    ? runStepsDecisionOrNull('stop a BE', [stopStep(first, 'requested for this run', [gate])])
     : waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped');
 }
 
 function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDecision | null {
-  const [first] = frontends.toSorted((a, b) => frontendStopRank(v, a) - frontendStopRank(v, b));
+  const [first] = frontends.toSorted((a, b) => frontendStopOrder(v, a) - frontendStopOrder(v, b));
   if (first === undefined) return null;
   return stopFrontendIfQuorumHolds(v, first, {
     title: 'stop an FE',
@@ -136,8 +138,8 @@ export function dropUndeclaredMembers(v: ClusterView): PlannerDecision | null {
   if (rows === null) return null;
   const declared = declaredRows(v);
   const { request } = v;
-  const chosen = (row: FrontendRow | BackendRow) => selectsHost(request, row.host) && !declared.has(row);
-  const frontends = selectsService(request, 'starrocks-fe') ? rows.frontends.filter(chosen) : [];
+  const chosen = (row: FrontendRow | BackendRow) => requestIncludesHost(request, row.host) && !declared.has(row);
+  const frontends = requestIncludesService(request, 'starrocks-fe') ? rows.frontends.filter(chosen) : [];
   const backends = request.service === 'starrocks-fe' ? [] : rows.backends.filter(chosen);
   const problems = [
     ...stillDeclared(v),
@@ -146,8 +148,8 @@ export function dropUndeclaredMembers(v: ClusterView): PlannerDecision | null {
   ];
   if (problems.length > 0) return { kind: 'blocked', problems };
   const [first] = frontends;
-  if (first !== undefined) return waveOrNull('drop an FE', [dropFrontend(first)]);
-  return waveOrNull('drop BEs', backends.map(dropBackend));
+  if (first !== undefined) return runStepsDecisionOrNull('drop an FE', [dropFrontend(first)]);
+  return runStepsDecisionOrNull('drop BEs', backends.map(dropBackend));
 }
 
 const declaredRows = (v: ClusterView) => new Set([...v.frontends, ...v.backends].map(node => node.row));
@@ -215,7 +217,7 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
   if (row.role === 'OBSERVER') return [];
   const others = votingFrontendRows(v).filter(one => one !== row);
   const up = others.filter(one => one.alive && one.join).length;
-  const needed = votesNeededForDrop(v);
+  const needed = votesNeededToDropFollower(v);
   if (up >= needed) return [];
   return [
     planProblem(

@@ -5,53 +5,53 @@ import {
   type ClusterNode,
   type ClusterView,
   type FeNode,
+  frontendRoleDiffers,
   holdsNoTablets,
   isComputeNode,
   isNodeDown,
   isNodeUp,
   isSelectedAndReachable,
   needsNewContainerDefinition,
-  roleDiffers,
 } from '../world/cluster-view.ts';
-import { needsBulkCopy } from '../world/data-moves.ts';
+import { needsDataCopyBeforeRestart } from '../world/data-moves.ts';
 import { majority, maxBackendsDown, maxComputeNodesDown, type SafetyGate, whyGateFails } from '../world/gates.ts';
 import { withGracefulExit } from '../world/graceful-exit.ts';
 import type { PlannerDecision } from '../world/step.ts';
-import { withBlacklistingFirst } from './blacklist.ts';
-import { awaitDrains, awaitEmptyBackends, drainBackends, removeBackends } from './leave.ts';
-import { nodesNeedingOutagePermission, outageOfRestart, postponeForOutage } from './outage.ts';
+import { prependBlacklistOperations } from './blacklist.ts';
+import { awaitBackendsDrained, awaitDrains, drainBackends, removeBackends } from './leave.ts';
+import { describeOutageOfRestart, nodesWhoseRestartCausesOutage, postponeRestartsCausingOutage } from './outage.ts';
 import {
-  firstDecision,
+  firstDecisionOfRules,
   type RestartStrategy,
   type Rule,
+  restartExistingContainer,
   restartStep,
-  restartUnchanged,
+  runStepsDecisionOrNull,
   waitOrPostpone,
-  waitOrPostponeAll,
-  waveOrNull,
+  waitOrPostponeNodes,
 } from './rule.ts';
 import {
   isReleaseChangePostponed,
   needsCanaryBackend,
+  pendingVersionChange,
   postponeReleaseChangeForOutage,
-  restartWithNewRelease,
-  versionChange,
+  restartWithDeclaredVersion,
 } from './upgrade.ts';
-import { needsMemoryOfDrainingBackend } from './without-restart.ts';
+import { mustWaitForFreedMemory } from './without-restart.ts';
 
 /**
  * Does pending FE restarts before an FE is removed, if the quorum needs that FE during the restarts. It does while
  * another FE is down, or if so few followers will remain that none could stop.
  */
-export function restartFrontendsBeforeShrinking(v: ClusterView): PlannerDecision | null {
+export function restartFrontendsBeforeRemovingOne(v: ClusterView): PlannerDecision | null {
   const away = allFrontends(v).some(
     node => node.row !== null && !isSelectedAndReachable(node) && !isNodeUp(node, v.memory),
   );
   const staying = v.frontends.filter(node => node.service.role === 'follower').length;
-  const fewer = v.leavingFrontends.some(node => node.row !== null) || v.frontends.some(roleDiffers);
+  const fewer = v.leavingFrontends.some(node => node.row !== null) || v.frontends.some(frontendRoleDiffers);
   if (!fewer || !(away || staying - 1 < majority(staying))) return null;
-  const due = v.frontends.filter(node => needsNewContainerDefinition(node) && !roleDiffers(node));
-  const decision = rollFrontends(v, due, restartWithNewRelease(v));
+  const due = v.frontends.filter(node => needsNewContainerDefinition(node) && !frontendRoleDiffers(node));
+  const decision = rollFrontends(v, due, restartWithDeclaredVersion(v));
   return decision?.kind === 'blocked' ? null : decision;
 }
 
@@ -59,7 +59,7 @@ export function restartFrontendsBeforeShrinking(v: ClusterView): PlannerDecision
 export function drainBackendsBlockingRestarts(v: ClusterView): PlannerDecision | null {
   if (isReleaseChangePostponed(v)) return null;
   if (v.leavingBackends.every(node => isNodeUp(node, v.memory))) return null;
-  const roll = restartNextBackends(v, dueBackends(v), restartWithNewRelease(v));
+  const roll = restartNextBackends(v, dueBackends(v), restartWithDeclaredVersion(v));
   // Drain only if a safety check (E_GATE) blocks the restarts. Draining cannot prevent a forbidden outage.
   if (roll?.kind !== 'blocked' || roll.problems.every(({ code }) => code !== 'E_GATE')) return null;
   const decision = removeBackends(v) ?? drainBackends(v) ?? awaitDrains(v);
@@ -74,22 +74,22 @@ const dueBackends = (v: ClusterView): BeNode[] =>
   v.backends.filter(
     node =>
       needsNewContainerDefinition(node) &&
-      !needsMemoryOfDrainingBackend(v, node) &&
-      (!needsBulkCopy(node) || nodesNeedingOutagePermission(v).has(node)),
+      !mustWaitForFreedMemory(v, node) &&
+      (!needsDataCopyBeforeRestart(node) || nodesWhoseRestartCausesOutage(v).has(node)),
   );
 
 /** Restarts BEs before FEs. A downgrade restarts FEs first. */
 export function rollingRestart(v: ClusterView): PlannerDecision | null {
   if (isReleaseChangePostponed(v)) return postponeReleaseChangeForOutage(v);
-  const roll = restartWithNewRelease(v);
+  const roll = restartWithDeclaredVersion(v);
   const backends = () => restartNextBackends(v, dueBackends(v), roll);
   // An FE exits if it starts in another role than that of its metadata.
   const due = v.frontends.filter(
-    node => needsNewContainerDefinition(node) && !roleDiffers(node) && !needsMemoryOfDrainingBackend(v, node),
+    node => needsNewContainerDefinition(node) && !frontendRoleDiffers(node) && !mustWaitForFreedMemory(v, node),
   );
   const frontends = () => rollFrontends(v, due, roll);
-  const change = versionChange(v);
-  if (change === null) return firstDecision([backends, frontends], v);
+  const change = pendingVersionChange(v);
+  if (change === null) return firstDecisionOfRules([backends, frontends], v);
   // The order of a release change is fixed, so no node may be skipped.
   const next = change.direction === 'downgrade' ? (frontends() ?? backends()) : (backends() ?? frontends());
   return next?.kind === 'blocked' ? { kind: 'blocked', problems: next.problems } : next;
@@ -103,8 +103,8 @@ export function restartSelectedNodes(v: ClusterView): PlannerDecision | null {
     v.memory.started[node.key] === undefined &&
     node.row !== null;
   return (
-    restartNextBackends(v, v.backends.filter(due), restartUnchanged) ??
-    rollFrontends(v, v.frontends.filter(due), restartUnchanged)
+    restartNextBackends(v, v.backends.filter(due), restartExistingContainer) ??
+    rollFrontends(v, v.frontends.filter(due), restartExistingContainer)
   );
 }
 
@@ -121,11 +121,15 @@ export function restartNextBackends(
   differ: readonly BeNode[],
   roll: RestartStrategy,
 ): PlannerDecision | null {
-  const free = differ.filter(node => !nodesNeedingOutagePermission(v).has(node));
+  const free = differ.filter(node => !nodesWhoseRestartCausesOutage(v).has(node));
   const storing = free.filter(node => !isComputeNode(node));
   const computes = free.filter(isComputeNode);
-  return firstDecision(
-    [() => rollStoring(v, storing, roll), () => rollComputing(v, computes, roll), postponeForOutage(differ)],
+  return firstDecisionOfRules(
+    [
+      () => rollStoring(v, storing, roll),
+      () => rollComputing(v, computes, roll),
+      postponeRestartsCausingOutage(differ),
+    ],
     v,
   );
 }
@@ -142,15 +146,15 @@ function rollComputing(v: ClusterView, differ: readonly BeNode[], roll: RestartS
   });
   const [first] = together;
   if (first === undefined) return null;
-  if (outageOfRestart(v, first) !== null) return restartWithOutage(v, withFirst(first, differ), roll);
+  if (describeOutageOfRestart(v, first) !== null) return restartWithOutage(v, withFirst(first, differ), roll);
   const nodes = whyGateFails(gateOf(together), v) === null ? together : [first];
   const gate = gateOf(nodes);
   const reason = whyGateFails(gate, v);
   if (reason !== null)
     return waitOrPostponeBackends(v, withFirst(first, differ), node => whyGateFails(gateOf([node]), v) ?? reason);
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'restart compute nodes',
-    nodes.map(node => withBlacklistingFirst(v, node, restartStep(node, roll, [gate], null))),
+    nodes.map(node => prependBlacklistOperations(v, node, restartStep(node, roll, [gate], null))),
   );
 }
 
@@ -179,15 +183,15 @@ function rollStoring(v: ClusterView, differ: readonly BeNode[], roll: RestartStr
   const widths = [first, ...alike].slice(1, width).map((_, less) => [first, ...alike].slice(0, width - less));
   const together = widths.find(nodes => whyGateFails(gateOf(nodes), v) === null) ?? [first];
   const gate = gateOf(together);
-  if (outageOfRestart(v, first) !== null) return restartWithOutage(v, withFirst(first, differ), roll);
+  if (describeOutageOfRestart(v, first) !== null) return restartWithOutage(v, withFirst(first, differ), roll);
   const reason = whyGateFails(gate, v);
   if (reason === null)
-    return waveOrNull(
+    return runStepsDecisionOrNull(
       'restart BEs',
-      together.map(node => withBlacklistingFirst(v, node, restartStep(node, roll, [gate], null))),
+      together.map(node => prependBlacklistOperations(v, node, restartStep(node, roll, [gate], null))),
     );
   return (
-    awaitEmptyBackends(v, unreachableDrainingBackends(v)) ??
+    awaitBackendsDrained(v, unreachableDrainingBackends(v)) ??
     waitOrPostponeBackends(v, withFirst(first, differ), node => whyGateFails(gateOf([node]), v) ?? reason)
   );
 }
@@ -202,7 +206,7 @@ const waitOrPostponeBackends = <N extends ClusterNode>(
   v: ClusterView,
   nodes: readonly N[],
   why: (node: N) => string,
-): PlannerDecision | null => waitOrPostponeAll(v, nodes, why, { limit: v.desired.timeouts.be_ready });
+): PlannerDecision | null => waitOrPostponeNodes(v, nodes, why, { limit: v.desired.timeouts.be_ready });
 
 /**
  * Returns the draining BEs that this run cannot reach, and that are worth waiting for: once empty, they no longer block
@@ -220,7 +224,7 @@ function unreachableDrainingBackends(v: ClusterView): BeNode[] {
  * for each restart, because it may change.
  */
 function rollFrontends(v: ClusterView, differ: readonly FeNode[], roll: RestartStrategy): PlannerDecision | null {
-  const free = differ.filter(node => !nodesNeedingOutagePermission(v).has(node));
+  const free = differ.filter(node => !nodesWhoseRestartCausesOutage(v).has(node));
   const leader = v.rows?.leader;
   const rank = (node: FeNode) => {
     if (node.host.address === leader && !isNodeDown(node)) return 2;
@@ -229,25 +233,25 @@ function rollFrontends(v: ClusterView, differ: readonly FeNode[], roll: RestartS
   };
   const inOrder = free.toSorted((a, b) => rank(a) - rank(b));
   // While the release changes, the leader must not restart before the others.
-  const candidates = versionChange(v) === null ? inOrder : inOrder.slice(0, 1);
+  const candidates = pendingVersionChange(v) === null ? inOrder : inOrder.slice(0, 1);
   const rules = candidates.map(
     (node): Rule =>
       () =>
         rollFrontend(v, node, roll),
   );
-  return firstDecision([...rules, postponeForOutage(differ)], v);
+  return firstDecisionOfRules([...rules, postponeRestartsCausingOutage(differ)], v);
 }
 
 function rollFrontend(v: ClusterView, node: FeNode, roll: RestartStrategy): PlannerDecision | null {
   const last = node.host.address === v.rows?.leader;
   const quorum: SafetyGate = { kind: 'quorum-without', node: node.key };
   const gates: SafetyGate[] = last ? [quorum] : [quorum, { kind: 'leader-elsewhere', address: node.host.address }];
-  if (outageOfRestart(v, node) !== null) return restartWithOutage(v, [node], roll);
+  if (describeOutageOfRestart(v, node) !== null) return restartWithOutage(v, [node], roll);
   const reason = whyGateFails(quorum, v);
   if (reason === null) {
     const step = restartStep(node, roll, gates, null);
     const operations = withGracefulExit(v, node, step.operations);
-    return waveOrNull(last ? 'restart the leader' : 'restart an FE', [{ ...step, operations }]);
+    return runStepsDecisionOrNull(last ? 'restart the leader' : 'restart an FE', [{ ...step, operations }]);
   }
   return waitOrPostpone(v, node, reason, v.desired.timeouts.fe_ready);
 }
@@ -267,6 +271,6 @@ function restartWithOutage<N extends FeNode | BeNode>(
     isNodeDown(node) ? { kind: 'already-down', node: node.key } : { kind: 'others-healthy', nodes: [node.key] };
   const reason = whyGateFails(gateOf(first), v);
   if (reason !== null) return waitOrPostponeBackends(v, nodes, node => whyGateFails(gateOf(node), v) ?? reason);
-  const outage = isNodeDown(first) ? null : outageOfRestart(v, first);
-  return waveOrNull('restart with an outage', [restartStep(first, roll, [gateOf(first)], outage)]);
+  const outage = isNodeDown(first) ? null : describeOutageOfRestart(v, first);
+  return runStepsDecisionOrNull('restart with an outage', [restartStep(first, roll, [gateOf(first)], outage)]);
 }

@@ -1,8 +1,8 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { reasonsToRestart } from '#compiler/emit/kept-digests.ts';
+import { forcedRestartReasons } from '#compiler/emit/kept-digests.ts';
 import { renderSize } from '#compiler/rules/size.ts';
 import type { Problem } from '../../base/error.ts';
-import { blacklistingsOf, frontendsWithUnknownBlacklist } from '../world/blacklists.ts';
+import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../world/blacklists.ts';
 import {
   type BeNode,
   blacklistedBackends,
@@ -18,7 +18,7 @@ import {
 } from '../world/cluster-view.ts';
 import { type DataMove, pendingDataMoves } from '../world/data-moves.ts';
 import type { SafetyGate } from '../world/gates.ts';
-import { gatesOfOperations, nodeStatement, type Operation } from '../world/operation.ts';
+import { gatesOfOperations, type Operation, sqlOperationForNode } from '../world/operation.ts';
 import { undeclaredStorageFolders } from '../world/placement.ts';
 import type { PlannerDecision, PostponedChange, Step } from '../world/step.ts';
 import type { Container, MemoryChange } from '../world/world.ts';
@@ -26,7 +26,7 @@ import type { Container, MemoryChange } from '../world/world.ts';
 /** A planner rule: returns what to do next in the cluster, or null to let the next rule decide. */
 export type Rule = (v: ClusterView) => PlannerDecision | null;
 
-export const waveOrNull = (title: string, steps: readonly Step[]): PlannerDecision | null =>
+export const runStepsDecisionOrNull = (title: string, steps: readonly Step[]): PlannerDecision | null =>
   steps.length > 0 ? { kind: 'wave', title, steps } : null;
 
 /** A declared service, and the container with its name on the machine. */
@@ -62,7 +62,7 @@ export const machineStep = (
   outage: string | null = null,
 ): Step => ({ action, host, service: null, reason, operations, gates, outage });
 
-export const activateOperation = (node: ServiceOnHost): Operation => ({
+export const composeUpOperation = (node: ServiceOnHost): Operation => ({
   kind: 'activate',
   host: node.host.address,
   service: node.service.name,
@@ -73,17 +73,17 @@ export const activateOperation = (node: ServiceOnHost): Operation => ({
 /**
  * Returns the operations that give the node its declared definition. Data that belongs in other folders moves first.
  */
-export function moveAndActivateOperations(node: ClusterNode): readonly Operation[] {
+export function moveDataAndComposeUpOperations(node: ClusterNode): readonly Operation[] {
   const folders = pendingDataMoves(node.service, node.machine);
   const { host, service } = observedContainerRef(node);
   const expects = node.container?.digest ?? null;
   return folders.length === 0
-    ? [activateOperation(node)]
-    : [{ kind: 'moveData', host, service, expects, folders }, activateOperation(node)];
+    ? [composeUpOperation(node)]
+    : [{ kind: 'moveData', host, service, expects, folders }, composeUpOperation(node)];
 }
 
 export const addBackendOperation = (node: BeNode): Operation =>
-  nodeStatement(node, isComputeNode(node) ? 'addComputeNode' : 'addBackend');
+  sqlOperationForNode(node, isComputeNode(node) ? 'addComputeNode' : 'addBackend');
 
 /** Returns the action, reason and operations with which a rolling restart restarts one node. */
 export type RestartStrategy = (node: ClusterNode) => Pick<Step, 'action' | 'reason' | 'operations'>;
@@ -96,7 +96,7 @@ export const restartWithNewContainerDefinition =
       moves.length === 0
         ? ({ action: 'restart', reason: describeNodeChange(v, node) } as const)
         : ({ action: 'move', reason: describeDataMoves(moves) } as const);
-    return { ...about, operations: moveAndActivateOperations(node) };
+    return { ...about, operations: moveDataAndComposeUpOperations(node) };
   };
 
 /** Names where the data goes: `its data moves to /data1/be`. */
@@ -121,7 +121,7 @@ function changeOfFiles({ world }: ClusterView, { host, service, machine }: Clust
   const own = host.files.filter(file => file.service === service.name && stale.has(file.path)).map(file => file.path);
   const settings = own.map(path => world.changed_settings?.[`${host.address}/${path}`]);
   if (own.length > 0 && !settings.includes(undefined)) return settings.join(', ');
-  const forced = reasonsToRestart(service.name);
+  const forced = forcedRestartReasons(service.name);
   if (forced.length > 0) return forced.join(', ');
   return own.length === 0 ? undefined : `${own.join(', ')} ${own.length === 1 ? 'differs' : 'differ'}`;
 }
@@ -130,7 +130,7 @@ function changeOfFiles({ world }: ClusterView, { host, service, machine }: Clust
 export const describeMemoryChange = ({ before, after }: MemoryChange): string =>
   `memory limit ${[before, after].map(bytes => (bytes === 0 ? 'none' : renderSize(bytes))).join(' → ')}`;
 
-export const restartUnchanged: RestartStrategy = node => ({
+export const restartExistingContainer: RestartStrategy = node => ({
   action: 'restart',
   reason: 'requested for this run',
   operations: [restartOperation(node)],
@@ -164,20 +164,20 @@ export const removeContainerOperation = (node: ServiceOnHost): Operation => ({
 });
 
 /** Uploads the compiled folder of the host. */
-export const stageOperation = ({ address, digest }: CompiledHost): Operation => ({
+export const uploadFilesOperation = ({ address, digest }: CompiledHost): Operation => ({
   kind: 'stage',
   host: address,
   digest,
 });
 
-export const pullOperation = ({ address }: CompiledHost, image: string): Operation => ({
+export const pullImageOperation = ({ address }: CompiledHost, image: string): Operation => ({
   kind: 'pull',
   host: address,
   image,
 });
 
 /** FEs stop in the order of this number: observers, followers, and then the leader. */
-export const frontendStopRank = ({ rows }: ClusterView, { row, host }: FeNode): number =>
+export const frontendStopOrder = ({ rows }: ClusterView, { row, host }: FeNode): number =>
   row?.role === 'OBSERVER' ? 0 : host.address === rows?.leader ? 2 : 1;
 
 /**
@@ -210,7 +210,7 @@ export function waitOrPostpone(
       ...(tablets_left > 0 && { tablets_left }),
     };
   }
-  return postpone([closedGateProblem(node, reason, what)]);
+  return postponeChanges([closedGateProblem(node, reason, what)]);
 }
 
 /**
@@ -219,7 +219,7 @@ export function waitOrPostpone(
  */
 const isKeptOut = (v: ClusterView): boolean =>
   blacklistedBackends(v).some(
-    node => isNodeUp(node, v.memory) && blacklistingsOf(v.world, node).some(({ by }) => by !== 'starrocks'),
+    node => isNodeUp(node, v.memory) && blacklistEntriesForBackend(v.world, node).some(({ by }) => by !== 'starrocks'),
   );
 
 /**
@@ -228,11 +228,11 @@ const isKeptOut = (v: ClusterView): boolean =>
 const blacklistsSettle = (v: ClusterView): boolean =>
   frontendsWithUnknownBlacklist(v.world).length > 0 ||
   blacklistedBackends(v).some(
-    node => isNodeUp(node, v.memory) && blacklistingsOf(v.world, node).some(({ by }) => by === 'starrocks'),
+    node => isNodeUp(node, v.memory) && blacklistEntriesForBackend(v.world, node).some(({ by }) => by === 'starrocks'),
   );
 
 /** Like `waitOrPostpone`, for several nodes. The first node must be the one most likely to pass its safety check. */
-export function waitOrPostponeAll<N extends ClusterNode>(
+export function waitOrPostponeNodes<N extends ClusterNode>(
   v: ClusterView,
   nodes: readonly N[],
   why: (node: N) => string,
@@ -241,7 +241,9 @@ export function waitOrPostponeAll<N extends ClusterNode>(
   const [first] = nodes;
   if (first === undefined) return null;
   const answer = waitOrPostpone(v, first, why(first), limit, what);
-  return answer.kind === 'blocked' ? postpone(nodes.map(node => closedGateProblem(node, why(node), what))) : answer;
+  return answer.kind === 'blocked'
+    ? postponeChanges(nodes.map(node => closedGateProblem(node, why(node), what)))
+    : answer;
 }
 
 const closedGateProblem = (node: ClusterNode, reason: string, what = 'restarted'): Problem =>
@@ -265,11 +267,11 @@ export const nodeProblem = (node: ClusterNode, code: Problem['code'], message: s
   planProblem(code, node.host.address, message, hint);
 
 /** Ends the run before its first step if there are problems. */
-export const refuseIfAny = (problems: readonly Problem[]): PlannerDecision | null =>
+export const refuseIfAnyProblems = (problems: readonly Problem[]): PlannerDecision | null =>
   problems.length > 0 ? { kind: 'blocked', problems } : null;
 
 /** Ends the run before its first step. */
-export const refuseForNode = (
+export const refuseWithNodeProblem = (
   node: ClusterNode,
   code: Problem['code'],
   message: string,
@@ -280,7 +282,7 @@ export const refuseForNode = (
 });
 
 /** Leaves these changes for a later run. A deploy goes on with the following rules; a repair command ends here. */
-export const postpone = (problems: readonly PostponedChange[]): PlannerDecision => ({
+export const postponeChanges = (problems: readonly PostponedChange[]): PlannerDecision => ({
   kind: 'blocked',
   problems,
   optional: true,
@@ -290,7 +292,7 @@ export const postpone = (problems: readonly PostponedChange[]): PlannerDecision 
  * Tries the rules in order, and returns the first decision that does not postpone. If there is none, returns all
  * postponed changes as one decision, or null if no rule has decided anything.
  */
-export function firstDecision(rules: readonly Rule[], v: ClusterView): PlannerDecision | null {
+export function firstDecisionOfRules(rules: readonly Rule[], v: ClusterView): PlannerDecision | null {
   const waiting: PostponedChange[] = [];
   for (const rule of rules) {
     const answer = rule(v);
@@ -299,5 +301,5 @@ export function firstDecision(rules: readonly Rule[], v: ClusterView): PlannerDe
     // A wait carries the changes postponed so far, because the run may end there and must report them.
     else return answer.kind === 'wait' && waiting.length > 0 ? { ...answer, waiting } : answer;
   }
-  return waiting.length === 0 ? null : postpone(waiting);
+  return waiting.length === 0 ? null : postponeChanges(waiting);
 }

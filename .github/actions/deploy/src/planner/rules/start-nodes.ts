@@ -2,30 +2,30 @@ import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import {
   type ClusterNode,
   type ClusterView,
+  frontendRoleDiffers,
   hasLostAllStorage,
   hasLostSomeStorage,
   isContainerRunning,
+  isContainerUpToDate,
   isNodeDown,
   isNodeUp,
   isRunningOrRestarting,
   isSelectedAndReachable,
-  isUpToDate,
-  mayBeJoining,
-  roleDiffers,
+  mayFrontendBeJoining,
   unhealthyBackends,
 } from '../world/cluster-view.ts';
-import { foldersMovedByHand, needsBulkCopy } from '../world/data-moves.ts';
+import { foldersMovedByHand, needsDataCopyBeforeRestart } from '../world/data-moves.ts';
 import type { SafetyGate } from '../world/gates.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import {
-  moveAndActivateOperations,
+  moveDataAndComposeUpOperations,
   nodeStep,
-  refuseForNode,
+  refuseWithNodeProblem,
   restartOperation,
   restartStep,
-  waveOrNull,
+  runStepsDecisionOrNull,
 } from './rule.ts';
-import { mayChangeRelease, restartWithNewRelease, versionDiffers } from './upgrade.ts';
+import { mayChangeRelease, nodeNeedsVersionChange, restartWithDeclaredVersion } from './upgrade.ts';
 
 /**
  * Whether starting the node can help: it is down, it is not joining, and Docker is not already restarting it with its
@@ -34,17 +34,19 @@ import { mayChangeRelease, restartWithNewRelease, versionDiffers } from './upgra
 export const canBeStarted = (node: ClusterNode): boolean =>
   isSelectedAndReachable(node) &&
   isNodeDown(node) &&
-  !mayBeJoining(node) &&
-  (!isRunningOrRestarting(node) || !isUpToDate(node));
+  !mayFrontendBeJoining(node) &&
+  (!isRunningOrRestarting(node) || !isContainerUpToDate(node));
 
-export const needsJoin = ({ machine, service }: ClusterNode): boolean =>
+export const isFrontendWithoutMetadata = ({ machine, service }: ClusterNode): boolean =>
   service.kind === 'fe' && machine?.fe.meta === 'empty';
 
 export function startFrontendsThatAreDown(v: ClusterView): PlannerDecision | null {
-  const asleep = v.frontends.filter(node => !needsJoin(node) && !roleDiffers(node) && canBeStarted(node));
+  const asleep = v.frontends.filter(
+    node => !isFrontendWithoutMetadata(node) && !frontendRoleDiffers(node) && canBeStarted(node),
+  );
   const bare = asleep.find(node => node.container === null && mustKeepOldRelease(v, node));
-  if (bare !== undefined) return refuseLostContainer(v, bare);
-  return waveOrNull(
+  if (bare !== undefined) return refuseMissingContainerDuringUpgrade(v, bare);
+  return runStepsDecisionOrNull(
     'start FEs that are down',
     asleep.flatMap(node => startStep(v, node)),
   );
@@ -52,7 +54,7 @@ export function startFrontendsThatAreDown(v: ClusterView): PlannerDecision | nul
 
 /** Whether the node must keep its release until other nodes have changed theirs. */
 export const mustKeepOldRelease = (v: ClusterView, node: ClusterNode): boolean =>
-  versionDiffers(v, node) && !mayChangeRelease(v, node);
+  nodeNeedsVersionChange(v, node) && !mayChangeRelease(v, node);
 
 /**
  * Returns the step that starts a node that is down. In an upgrade or downgrade, the node starts with its old release
@@ -61,11 +63,11 @@ export const mustKeepOldRelease = (v: ClusterView, node: ClusterNode): boolean =
 function startStep(v: ClusterView, node: ClusterNode): Step[] {
   const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
   // Start the BE on its old data folders: with the new ones, it would stay down until all its data is copied.
-  if (needsBulkCopy(node)) return startWithOldContainerDefinition(v, node, gates);
-  if (!versionDiffers(v, node))
-    return [nodeStep(node, 'start', startReason(node), moveAndActivateOperations(node), gates)];
+  if (needsDataCopyBeforeRestart(node)) return startWithOldContainerDefinition(v, node, gates);
+  if (!nodeNeedsVersionChange(v, node))
+    return [nodeStep(node, 'start', describeWhyNodeStarts(node), moveDataAndComposeUpOperations(node), gates)];
   if (mustKeepOldRelease(v, node)) return startWithOldContainerDefinition(v, node, gates);
-  return node.container === null ? [restartStep(node, restartWithNewRelease(v), gates, null)] : [];
+  return node.container === null ? [restartStep(node, restartWithDeclaredVersion(v), gates, null)] : [];
 }
 
 export const startWithOldContainerDefinition = (
@@ -75,9 +77,9 @@ export const startWithOldContainerDefinition = (
 ): Step[] =>
   isRunningOrRestarting(node) || v.memory.started[node.key] !== undefined
     ? []
-    : [nodeStep(node, 'start', startReason(node), [restartOperation(node)], gates)];
+    : [nodeStep(node, 'start', describeWhyNodeStarts(node), [restartOperation(node)], gates)];
 
-export function startReason(node: ClusterNode): string {
+export function describeWhyNodeStarts(node: ClusterNode): string {
   const brought = foldersMovedByHand(node);
   if (brought.length > 0) return `its data is in ${brought.join(' and ')} already`;
   return isRunningOrRestarting(node)
@@ -86,11 +88,11 @@ export function startReason(node: ClusterNode): string {
 }
 
 /** Refuses: the node has lost the container with the old release, and may not start with the new one yet. */
-export const refuseLostContainer = (v: ClusterView, node: ClusterNode): PlannerDecision =>
-  refuseForNode(
+export const refuseMissingContainerDuringUpgrade = (v: ClusterView, node: ClusterNode): PlannerDecision =>
+  refuseWithNodeProblem(
     node,
     'E_VERSION_AND_MORE',
-    `${node.key} lost its container${needsJoin(node) ? ' and its metadata' : ''} while the cluster changes to release ${v.desired.version}.`,
+    `${node.key} lost its container${isFrontendWithoutMetadata(node) ? ' and its metadata' : ''} while the cluster changes to release ${v.desired.version}.`,
     'Set `starrocks.version` to the release that the other nodes run and deploy. Then set the new release again.',
   );
 
@@ -103,7 +105,7 @@ export function startBackendsThatAreDown(v: ClusterView): PlannerDecision | null
       !hasLostSomeStorage(node) &&
       canBeStarted(node),
   );
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'start BEs that are down',
     asleep.flatMap(node => startStep(v, node)),
   );
@@ -138,7 +140,7 @@ export function awaitFrontends(v: ClusterView): PlannerDecision | null {
 
 /** Whether the node needs no further step to come up: it is up to date, is joining, or was started by this run. */
 const onlyNeedsTime = (v: ClusterView, node: ClusterNode): boolean =>
-  isUpToDate(node) || mayBeJoining(node) || v.memory.started[node.key] !== undefined;
+  isContainerUpToDate(node) || mayFrontendBeJoining(node) || v.memory.started[node.key] !== undefined;
 
 /** Waits for FEs or BEs, with the timeout for the kind of the first node. */
 function awaitReady({ desired: { timeouts } }: ClusterView, nodes: readonly ClusterNode[]): PlannerDecision | null {

@@ -1,30 +1,36 @@
 import {
+  AUXILIARY_SERVICE_DATA_FOLDERS,
+  type AuxiliaryService,
+  type AuxiliaryServiceName,
   type CompiledHost,
   type ServiceName,
-  TOOL_DATA_FOLDERS,
-  type ToolName,
-  type ToolService,
 } from '#compiler/contract/cluster-json.ts';
 import {
   type ClusterView,
   isRunningOrRestarting,
-  selectsHost,
-  selectsService,
+  requestIncludesHost,
+  requestIncludesService,
   staleFiles,
 } from '../world/cluster-view.ts';
 import type { Operation } from '../world/operation.ts';
-import { hasNoNodes, isProxy, isTool, KEEPALIVED, placementsOf } from '../world/placement.ts';
-import type { PlannerDecision, Step } from '../world/step.ts';
-import { type Container, nodeAnswers, nodeKey, type ObservedMachine } from '../world/world.ts';
 import {
-  activateOperation,
+  hasNoNodes,
+  isProxy,
+  isProxyOrMonitoringService,
+  KEEPALIVED,
+  servicePlacementsOf,
+} from '../world/placement.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import { type Container, isNodeResponding, nodeKey, type ObservedMachine } from '../world/world.ts';
+import {
+  composeUpOperation,
   nodeStep,
-  pullOperation,
+  pullImageOperation,
   removeContainerOperation,
-  stageOperation,
   stopOperation,
+  uploadFilesOperation,
 } from './rule.ts';
-import { refreshStep } from './without-restart.ts';
+import { replaceFilesStep } from './without-restart.ts';
 
 /*
  * These rules manage the "tools" (HAProxy, keepalived, Prometheus, Alertmanager and Grafana), and the files of machines
@@ -33,18 +39,18 @@ import { refreshStep } from './without-restart.ts';
  */
 interface Tool {
   readonly host: CompiledHost;
-  readonly service: ToolService;
+  readonly service: AuxiliaryService;
   readonly key: string;
   readonly machine: ObservedMachine;
   readonly container: Container | null;
 }
 
 const chosen = ({ request }: ClusterView, address: string, name: ServiceName | null): boolean =>
-  selectsHost(request, address) && selectsService(request, name);
+  requestIncludesHost(request, address) && requestIncludesService(request, name);
 
 /** Returns the declared proxy and monitoring services on the machines that answered. */
 const everyTool = (v: ClusterView): Tool[] =>
-  placementsOf(v.desired.hosts).tools.flatMap(({ host, service, key }) => {
+  servicePlacementsOf(v.desired.hosts).tools.flatMap(({ host, service, key }) => {
     const machine = v.machines.get(host.address);
     if (machine === undefined) return [];
     return {
@@ -73,10 +79,10 @@ function firstUnfailedStep(v: ClusterView, steps: readonly Step[]): PlannerDecis
  * Returns the upload of the host's compiled files, or [] if they are there. Earlier steps upload only for FEs and BEs.
  */
 const upload = (host: CompiledHost, machine: ObservedMachine): Operation[] =>
-  machine.staged.includes(host.digest) ? [] : [stageOperation(host)];
+  machine.staged.includes(host.digest) ? [] : [uploadFilesOperation(host)];
 
 const refreshed = (host: CompiledHost, machine: ObservedMachine): Step[] =>
-  refreshStep(host, staleFiles(host, machine), false, upload(host, machine));
+  replaceFilesStep(host, staleFiles(host, machine), false, upload(host, machine));
 
 const isCurrent = (tool: Tool): boolean =>
   isRunningOrRestarting(tool) && tool.container?.digest === tool.service.digest;
@@ -84,12 +90,13 @@ const isCurrent = (tool: Tool): boolean =>
 /** Whether a proxy on any machine other than `except` is down, or cannot take the virtual IP. */
 const isOtherProxyDown = (v: ClusterView, except: string): boolean =>
   everyTool(v).some(
-    ({ host, service, key }) => isProxy(service.name) && host.address !== except && !nodeAnswers(v.world.answers, key),
+    ({ host, service, key }) =>
+      isProxy(service.name) && host.address !== except && !isNodeResponding(v.world.answers, key),
   );
 
 /** Whether clients depend on this proxy. It is replaced only once the proxies of the other machines answer. */
 const isNeeded = (v: ClusterView, { host, service, key }: Tool): boolean =>
-  isProxy(service.name) && nodeAnswers(v.world.answers, key) && isOtherProxyDown(v, host.address);
+  isProxy(service.name) && isNodeResponding(v.world.answers, key) && isOtherProxyDown(v, host.address);
 
 /** Sort key that puts the proxy with the virtual IP last, so that the address moves only once. */
 const virtualIpRank = ({ service, machine }: Tool): number =>
@@ -107,7 +114,7 @@ function keepalivedPeerUpdates(v: ClusterView): Step[] {
     .flatMap(({ host, machine }) => refreshed(host, machine));
 }
 
-export function startTools(v: ClusterView): PlannerDecision | null {
+export function startProxiesAndMonitoring(v: ClusterView): PlannerDecision | null {
   const steps = toolsOf(v)
     .filter(tool => !isCurrent(tool) && !isNeeded(v, tool))
     .toSorted((a, b) => virtualIpRank(a) - virtualIpRank(b))
@@ -116,8 +123,8 @@ export function startTools(v: ClusterView): PlannerDecision | null {
       const { image } = service;
       const operations: Operation[] = [
         ...upload(host, machine),
-        ...(machine.images[image] ? [] : [pullOperation(host, image)]),
-        activateOperation(tool),
+        ...(machine.images[image] ? [] : [pullImageOperation(host, image)]),
+        composeUpOperation(tool),
       ];
       if (container === null) return nodeStep(tool, 'start', 'it is new there', operations);
       if (!isRunningOrRestarting(tool))
@@ -134,7 +141,7 @@ const STARTS = 3;
 /**
  * Waits for proxy and monitoring services that are still starting. The final verification reports those that stay down.
  */
-export const awaitTools = (v: ClusterView): PlannerDecision | null =>
+export const awaitProxiesAndMonitoring = (v: ClusterView): PlannerDecision | null =>
   awaitProxies(v) ?? awaitSome(v, 'the monitoring answers', false);
 
 export const awaitProxies = (v: ClusterView): PlannerDecision | null =>
@@ -144,7 +151,7 @@ function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDec
   const coming = toolsOf(v).filter(({ key, service, container }) => {
     if (isProxy(service.name) !== proxies) return false;
     const crashes = container?.state === 'restarting' && container.restarts >= STARTS;
-    return container !== null && !crashes && !nodeAnswers(v.world.answers, key);
+    return container !== null && !crashes && !isNodeResponding(v.world.answers, key);
   });
   if (coming.length === 0 || v.memory.spared?.includes(reason)) return null;
   return {
@@ -161,16 +168,16 @@ function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDec
  * Removes proxy and monitoring services that cluster.yaml no longer names, after the new ones have started. Their data
  * stays. A proxy is removed only while the proxies on the other machines answer.
  */
-export function removeTools(v: ClusterView): PlannerDecision | null {
-  const declared = new Set(placementsOf(v.desired.hosts).tools.map(({ key }) => key));
+export function removeUndeclaredProxiesAndMonitoring(v: ClusterView): PlannerDecision | null {
+  const declared = new Set(servicePlacementsOf(v.desired.hosts).tools.map(({ key }) => key));
   const steps = [...v.desired.hosts, ...v.world.leaving].flatMap((host): Step[] =>
     (v.machines.get(host.address)?.containers ?? []).flatMap(container => {
       const { service: name, digest, mounts } = container;
       const key = nodeKey(host.address, name);
-      if (!isTool(name) || declared.has(key) || !chosen(v, host.address, name)) return [];
+      if (!isProxyOrMonitoringService(name) || declared.has(key) || !chosen(v, host.address, name)) return [];
       if (isProxy(name) && isOtherProxyDown(v, host.address)) return [];
       const tool = { host, service: { name, digest }, container };
-      const folder = mounts[TOOL_DATA_FOLDERS[kindOf(name)]];
+      const folder = mounts[AUXILIARY_SERVICE_DATA_FOLDERS[kindOf(name)]];
       const retire: Operation = {
         kind: 'retire',
         host: host.address,
@@ -186,10 +193,10 @@ export function removeTools(v: ClusterView): PlannerDecision | null {
   return firstUnfailedStep(v, ordered);
 }
 
-const kindOf = (name: ToolName) => name.replace('starrocks-', '') as ToolService['kind'];
+const kindOf = (name: AuxiliaryServiceName) => name.replace('starrocks-', '') as AuxiliaryService['kind'];
 
 /** Replaces files on machines without nodes whose change needs no restart, such as the targets of Prometheus. */
-export function refreshToolMachines(v: ClusterView): PlannerDecision | null {
+export function updateFilesOnNodelessMachines(v: ClusterView): PlannerDecision | null {
   // Skip machines whose proxy waits to be replaced. The replacement brings its files, and an earlier refresh would be a
   // step that the approved plan does not have.
   const waiting = awaitProxies(v) === null ? [] : toolsOf(v).filter(tool => !isCurrent(tool) && isNeeded(v, tool));

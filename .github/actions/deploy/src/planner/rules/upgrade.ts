@@ -6,15 +6,15 @@ import {
   type ClusterNode,
   type ClusterView,
   type FeNode,
+  frontendRoleDiffers,
   isComputeNode,
   isContainerRunning,
   isNodeUp,
   isSelectedAndReachable,
-  type MetadataImagePhase,
+  type MetadataCheckpointPhase,
   newestMetadataImages,
   observedReleases,
   readOnlyView,
-  roleDiffers,
   unhealthyTabletBaseline,
   unhealthyTabletsAtRunStart,
 } from '../world/cluster-view.ts';
@@ -23,18 +23,18 @@ import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { areUpgradeSettingsEqual, type UpgradeSettings, type World } from '../world/world.ts';
-import { nodesNeedingOutagePermission, OUTAGE_HINT } from './outage.ts';
+import { nodesWhoseRestartCausesOutage, OUTAGE_HINT } from './outage.ts';
 import {
   machineStep,
   nodeProblem,
   nodeStep,
   observedContainerRef,
   planProblem,
-  postpone,
+  postponeChanges,
   type RestartStrategy,
   type Rule,
   restartWithNewContainerDefinition,
-  waveOrNull,
+  runStepsDecisionOrNull,
 } from './rule.ts';
 
 /*
@@ -58,14 +58,14 @@ const releaseAt = (node: ClusterNode): string | null => {
  * Whether the node still runs another release than the declared one. False as soon as its container has the declared
  * image, although StarRocks shows the old release until the next heartbeat.
  */
-export function versionDiffers(v: ClusterView, node: ClusterNode): boolean {
+export function nodeNeedsVersionChange(v: ClusterView, node: ClusterNode): boolean {
   if (node.container?.image === node.service.image) return false;
   const release = releaseAt(node);
   return release !== null && release !== v.desired.version;
 }
 
 const pending = <N extends ClusterNode>(v: ClusterView, nodes: readonly N[]): N[] =>
-  nodes.filter(node => versionDiffers(v, node));
+  nodes.filter(node => nodeNeedsVersionChange(v, node));
 
 const releasesOf = (v: ClusterView, nodes: readonly ClusterNode[]): string[] =>
   [...new Set(pending(v, nodes).map(node => releaseAt(node) ?? v.desired.version))].sort(compareReleases);
@@ -74,7 +74,7 @@ const isNewer = (v: ClusterView, release: string | undefined): boolean =>
   release !== undefined && compareReleases(release, v.desired.version) > 0;
 
 /** The part of the release change that is left to do; null if every node runs the declared release. */
-export const versionChange = memoize((v: ClusterView): VersionChange | null => {
+export const pendingVersionChange = memoize((v: ClusterView): VersionChange | null => {
   const releases = releasesOf(v, [...v.frontends, ...v.backends]);
   const [lowest, highest] = [releases[0], releases.at(-1)];
   if (lowest === undefined || highest === undefined) return null;
@@ -89,22 +89,23 @@ export const versionChange = memoize((v: ClusterView): VersionChange | null => {
  */
 export const isReleaseChangePostponed = memoize(
   (v: ClusterView): boolean =>
-    versionChange(v) !== null && [...nodesNeedingOutagePermission(v).keys()].some(node => versionDiffers(v, node)),
+    pendingVersionChange(v) !== null &&
+    [...nodesWhoseRestartCausesOutage(v).keys()].some(node => nodeNeedsVersionChange(v, node)),
 );
 
-const changesNow = (v: ClusterView): boolean => versionChange(v) !== null && !isReleaseChangePostponed(v);
+const changesNow = (v: ClusterView): boolean => pendingVersionChange(v) !== null && !isReleaseChangePostponed(v);
 
 /**
  * Whether the node keeps its old container, because its restart or the release change would cause a forbidden outage.
  */
 export const keepsOldContainerDefinition = (v: ClusterView, node: ClusterNode): boolean =>
-  isReleaseChangePostponed(v) ? versionDiffers(v, node) : nodesNeedingOutagePermission(v).has(node);
+  isReleaseChangePostponed(v) ? nodeNeedsVersionChange(v, node) : nodesWhoseRestartCausesOutage(v).has(node);
 
 /** Postpones the release change on every node if it would cause an outage that cluster.yaml does not allow. */
 export const postponeReleaseChangeForOutage: Rule = v => {
   if (!isReleaseChangePostponed(v)) return null;
-  const outage = [...nodesNeedingOutagePermission(v)].find(([node]) => versionDiffers(v, node))?.[1];
-  return postpone(
+  const outage = [...nodesWhoseRestartCausesOutage(v)].find(([node]) => nodeNeedsVersionChange(v, node))?.[1];
+  return postponeChanges(
     pending<ClusterNode>(v, [...v.frontends, ...v.backends]).map(node =>
       nodeProblem(
         node,
@@ -118,8 +119,8 @@ export const postponeReleaseChangeForOutage: Rule = v => {
 
 /** Whether the node may change its release now, or must wait for others. */
 export function mayChangeRelease(v: ClusterView, node: ClusterNode): boolean {
-  const change = versionChange(v);
-  if (change === null || !versionDiffers(v, node)) return true;
+  const change = pendingVersionChange(v);
+  if (change === null || !nodeNeedsVersionChange(v, node)) return true;
   if (isReleaseChangePostponed(v)) return false;
   const first = change.direction === 'upgrade' ? v.backends : v.frontends;
   return pending<ClusterNode>(v, first).length === 0 || first.some(one => one.key === node.key);
@@ -127,7 +128,7 @@ export function mayChangeRelease(v: ClusterView, node: ClusterNode): boolean {
 
 /** Returns all reasons why the release cannot change now; [] if it can. */
 export function versionProblems(v: ClusterView): Problem[] {
-  const change = versionChange(v);
+  const change = pendingVersionChange(v);
   if (change === null) return [];
   const { version } = v.desired;
   const older = pending<ClusterNode>(v, v.backends).find(node => !isNewer(v, releaseAt(node) ?? version));
@@ -214,7 +215,7 @@ function otherPendingChanges(v: ClusterView): { readonly host: string; readonly 
   const leaving = [...v.leavingFrontends, ...v.leavingBackends].filter(node =>
     v.rows === null ? node.machine === null || node.container !== null : node.row !== null,
   );
-  const turned = v.frontends.filter(roleDiffers);
+  const turned = v.frontends.filter(frontendRoleDiffers);
   const moving = [...v.frontends, ...v.backends].filter(
     node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
   );
@@ -238,11 +239,11 @@ export function upgradeWarnings(desired: ClusterJson, world: World): string[] {
 }
 
 /** Brings a node to its declared definition, including a new release. */
-export const restartWithNewRelease =
+export const restartWithDeclaredVersion =
   (v: ClusterView): RestartStrategy =>
   node => {
-    const change = versionChange(v);
-    if (change === null || !versionDiffers(v, node)) return restartWithNewContainerDefinition(v)(node);
+    const change = pendingVersionChange(v);
+    if (change === null || !nodeNeedsVersionChange(v, node)) return restartWithNewContainerDefinition(v)(node);
     const { operations } = restartWithNewContainerDefinition(v)(node);
     const from = releaseAt(node) ?? change.from;
     const { host, expects } = observedContainerRef(node);
@@ -258,7 +259,9 @@ export const restartWithNewRelease =
 
 /** Whether no BE runs the new release yet. Then one BE tries it alone. */
 export function needsCanaryBackend(v: ClusterView): boolean {
-  return versionChange(v) !== null && v.backends.every(node => isComputeNode(node) || versionDiffers(v, node));
+  return (
+    pendingVersionChange(v) !== null && v.backends.every(node => isComputeNode(node) || nodeNeedsVersionChange(v, node))
+  );
 }
 
 const BALANCING_OFF = {
@@ -297,7 +300,7 @@ export const saveBalancingSettings: Rule = v => {
     return { kind: 'wait', reason, hosts: [], service: null, limit_seconds: v.desired.timeouts.query };
   }
   const unhealthy = before === null ? unhealthyTabletsAtRunStart(v) : unhealthyTabletBaseline(v);
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'save the tablet balancing settings',
     v.frontends
       .filter(isSelectedAndReachable)
@@ -353,7 +356,7 @@ function switchTo(
 ): PlannerDecision | null {
   if (Object.values(v.world.switches).every(one => areUpgradeSettingsEqual(one, wanted))) return null;
   const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches: wanted } }];
-  return waveOrNull(title, [machineStep(null, action, title, operations)]);
+  return runStepsDecisionOrNull(title, [machineStep(null, action, title, operations)]);
 }
 
 /**
@@ -370,14 +373,14 @@ export const restoreBalancing: Rule = v => {
   const before = savedSwitches(v);
   if (before === null) return null;
   // In an unfinished downgrade, a newer FE may become the leader, so the older FEs must still skip its unknown entries.
-  const reads_newer = versionChange(v) !== null && v.frontends.some(readsNewer);
+  const reads_newer = pendingVersionChange(v) !== null && v.frontends.some(readsNewer);
   const wanted = reads_newer ? whileReleasesDiffer(v, before) : before;
   const told = switchTo(v, 'resume', wanted, 'restore tablet balancing and cloning');
   if (told !== null) return told;
   const written = v.frontends.filter(
     node => isSelectedAndReachable(node) && node.machine?.fe.state.switches != null && isAsBefore(v, node, wanted),
   );
-  return waveOrNull(
+  return runStepsDecisionOrNull(
     'forget the saved balancing settings',
     written.map(node => note(node, 'they are restored', { switches: null, unhealthy: null, reads_newer })),
   );
@@ -401,20 +404,20 @@ export const checkpointMetadataBeforeReleaseChange: Rule = v => {
  * so that older FEs no longer have to skip them.
  */
 export const checkpointMetadataAfterDowngrade: Rule = v =>
-  versionChange(v) === null && v.frontends.some(readsNewer)
+  pendingVersionChange(v) === null && v.frontends.some(readsNewer)
     ? imageOn(v, v.frontends, 'after', 'every FE is back at the older release')
     : null;
 
 function imageOn(
   v: ClusterView,
   frontends: readonly FeNode[],
-  when: MetadataImagePhase,
+  when: MetadataCheckpointPhase,
   reason: string,
 ): PlannerDecision | null {
   const asked = v.memory.images?.[when];
   if (asked === undefined) {
     const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', when } }];
-    return waveOrNull('write the metadata as an image', [machineStep(null, 'image', reason, operations)]);
+    return runStepsDecisionOrNull('write the metadata as an image', [machineStep(null, 'image', reason, operations)]);
   }
   const behind = (which: number): string[] =>
     frontends.flatMap(node => {

@@ -1,17 +1,17 @@
-import { APP_ENV, type CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { SqlDifference, SqlManagedEntry } from '../world/by-sql/entry.ts';
-import { canSetLive } from '../world/by-sql/settings.ts';
-import { SQL_ENTRIES_BY_ACTION, type SqlAction, type SqlEntryStatement } from '../world/by-sql/table.ts';
+import { APP_ENV_FILE_NAME, type CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { SqlConfigDifference, SqlConfigReconciler } from '../world/by-sql/entry.ts';
+import { canChangeSettingsLive } from '../world/by-sql/settings.ts';
+import { SQL_RECONCILERS_BY_ACTION, type SqlReconcilerStatement, type SqlStepAction } from '../world/by-sql/table.ts';
 import {
   type ClusterNode,
   type ClusterView,
+  frontendRoleDiffers,
   isContainerRunning,
+  isContainerUpToDate,
   isNodeUp,
   isSelectedAndReachable,
-  isUpToDate,
   needsNewContainerDefinition,
   peerFrontendsFor,
-  roleDiffers,
   selectedMachines,
   staleFiles,
 } from '../world/cluster-view.ts';
@@ -27,22 +27,25 @@ import {
   nodeStep,
   observedContainerRef,
   planProblem,
-  postpone,
+  postponeChanges,
   type Rule,
-  waveOrNull,
+  runStepsDecisionOrNull,
 } from './rule.ts';
-import { isBalancingSuspended, versionChange } from './upgrade.ts';
+import { isBalancingSuspended, pendingVersionChange } from './upgrade.ts';
 
 /**
  * Reports as postponed the running settings that differ from cluster.yaml and that this run cannot fix, because they
  * need a restart and none is planned.
  */
-export function postponeUnfixableDrift(v: ClusterView): PlannerDecision | null {
+export function postponeUnfixableSettingDrift(v: ClusterView): PlannerDecision | null {
   if (v.world.setting_drift === undefined) return null;
   const left = groupDrift(
     v,
     ({ declared, live }, node) =>
-      declared && isSelectedAndReachable(node) && isUpToDate(node) && (live === undefined || !canSetLive(v, node)),
+      declared &&
+      isSelectedAndReachable(node) &&
+      isContainerUpToDate(node) &&
+      (live === undefined || !canChangeSettingsLive(v, node)),
   );
   const problems = left.map(({ name, running, expected, nodes, where, toKeep }) =>
     planProblem(
@@ -52,17 +55,21 @@ export function postponeUnfixableDrift(v: ClusterView): PlannerDecision | null {
       `A restart takes it back: \`npm run repair -- restart\`. ${toKeep}`,
     ),
   );
-  return problems.length === 0 ? null : postpone(problems);
+  return problems.length === 0 ? null : postponeChanges(problems);
 }
 
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */
-export function refreshFiles(v: ClusterView): PlannerDecision | null {
+export function replaceFilesWithoutRestart(v: ClusterView): PlannerDecision | null {
   const steps = selectedMachines(v).flatMap(({ host, machine }): Step[] => {
-    // Skip machines without FE or BE: `refreshToolMachines` handles them, because their files must be uploaded first.
+    // Skip machines without FE or BE: `updateFilesOnNodelessMachines` handles them, because their files must be uploaded first.
     if (hasNoNodes(host)) return [];
-    return refreshStep(host, refreshableFiles(v, host, machine), outdatedServicesByHost(v).has(host.address));
+    return replaceFilesStep(
+      host,
+      filesReplaceableWithoutRestart(v, host, machine),
+      outdatedServicesByHost(v).has(host.address),
+    );
   });
-  return waveOrNull('refresh files without a restart', steps);
+  return runStepsDecisionOrNull('refresh files without a restart', steps);
 }
 
 /**
@@ -70,7 +77,7 @@ export function refreshFiles(v: ClusterView): PlannerDecision | null {
  * @param partly whether its other files must stay as they are
  * @param before operations that must come first
  */
-export function refreshStep(
+export function replaceFilesStep(
   host: CompiledHost,
   paths: readonly string[],
   partly: boolean,
@@ -89,9 +96,9 @@ export function refreshStep(
 
 /** Services that do not run as declared yet, by the address of their machine. */
 const outdatedServicesByHost = memoize((v: ClusterView): ReadonlyMap<string, ReadonlySet<string>> => {
-  const frontends = v.frontends.filter(node => !isUpToDate(node) || roleDiffers(node));
+  const frontends = v.frontends.filter(node => !isContainerUpToDate(node) || frontendRoleDiffers(node));
   const found = new Map<string, Set<string>>();
-  for (const { host, service } of [...frontends, ...v.backends.filter(node => !isUpToDate(node))])
+  for (const { host, service } of [...frontends, ...v.backends.filter(node => !isContainerUpToDate(node))])
     found.set(host.address, (found.get(host.address) ?? new Set()).add(service.name));
   return found;
 });
@@ -100,11 +107,17 @@ const outdatedServicesByHost = memoize((v: ClusterView): ReadonlyMap<string, Rea
  * Returns the changed files that can be replaced now, because no service with a pending restart reads them. Docker may
  * restart such a service at any time, and it must then find the files of its old definition.
  */
-export function refreshableFiles(v: ClusterView, host: CompiledHost, machine: ObservedMachine): readonly string[] {
+export function filesReplaceableWithoutRestart(
+  v: ClusterView,
+  host: CompiledHost,
+  machine: ObservedMachine,
+): readonly string[] {
   const stale = staleFiles(host, machine);
   const waiting = outdatedServicesByHost(v).get(host.address);
   if (stale.length === 0 || waiting === undefined) return stale;
-  const free = host.files.filter(({ path, service }) => (service === null ? path === APP_ENV : !waiting.has(service)));
+  const free = host.files.filter(({ path, service }) =>
+    service === null ? path === APP_ENV_FILE_NAME : !waiting.has(service),
+  );
   const paths = new Set(free.map(({ path }) => path));
   return stale.filter(path => paths.has(path));
 }
@@ -113,7 +126,7 @@ export function refreshableFiles(v: ClusterView, host: CompiledHost, machine: Ob
  * Saves the list of FEs on each FE's machine. An FE that loses its metadata needs this list to find the others while
  * the founding host is down.
  */
-export function savePeerLists(v: ClusterView): PlannerDecision | null {
+export function saveFrontendPeerLists(v: ClusterView): PlannerDecision | null {
   const steps = v.frontends.filter(isSelectedAndReachable).flatMap((node): Step[] => {
     const peers = peerFrontendsFor(v, node.host.address);
     const { missing, gone } = peerListDifference(v, node, peers);
@@ -124,7 +137,7 @@ export function savePeerLists(v: ClusterView): PlannerDecision | null {
     ];
     return [nodeStep(node, 'remember', reasons.join(', '), [{ kind: 'writeState', host: node.host.address, peers }])];
   });
-  return waveOrNull('save the list of FEs', steps);
+  return runStepsDecisionOrNull('save the list of FEs', steps);
 }
 
 /**
@@ -147,7 +160,7 @@ export function peerListDifference(
 /**
  * Whether the node's memory change must wait, because a BE that is being removed still uses memory on the same machine.
  */
-export const needsMemoryOfDrainingBackend = (v: ClusterView, node: ClusterNode): boolean =>
+export const mustWaitForFreedMemory = (v: ClusterView, node: ClusterNode): boolean =>
   v.world.memory_changes?.[node.key] !== undefined &&
   isNodeUp(node, v.memory) &&
   v.leavingBackends.some(
@@ -162,7 +175,7 @@ export function applyMemoryLimits(v: ClusterView): PlannerDecision | null {
       change === undefined ||
       !needsNewContainerDefinition(node) ||
       !isContainerRunning(node) ||
-      needsMemoryOfDrainingBackend(v, node)
+      mustWaitForFreedMemory(v, node)
     )
       return [];
     // `docker update` cannot take a limit away.
@@ -175,24 +188,24 @@ export function applyMemoryLimits(v: ClusterView): PlannerDecision | null {
       ]),
     ];
   });
-  return waveOrNull('change memory limits without a restart', steps);
+  return runStepsDecisionOrNull('change memory limits without a restart', steps);
 }
 
 /**
  * Returns the planner rule that sends SQL to fix one part of the configuration, on the nodes that the run may change.
  */
-export const applyBySql =
-  (action: SqlAction): Rule =>
+export const sqlReconcileRule =
+  (action: SqlStepAction): Rule =>
   v => {
-    const entry: SqlManagedEntry<SqlEntryStatement> = SQL_ENTRIES_BY_ACTION[action];
+    const entry: SqlConfigReconciler<SqlReconcilerStatement> = SQL_RECONCILERS_BY_ACTION[action];
     const chosen = entry.differences(v).filter(({ at }) => at === null || typeof at === 'string' || at.selected);
-    return waveOrNull(
+    return runStepsDecisionOrNull(
       chosen[0]?.wave ?? '',
       chosen.map(difference => stepFor(action, difference)),
     );
   };
 
-function stepFor(action: SqlAction, difference: SqlDifference<SqlEntryStatement>): Step {
+function stepFor(action: SqlStepAction, difference: SqlConfigDifference<SqlReconcilerStatement>): Step {
   const { at, reason, statement, first = [], last = [] } = difference;
   const operations = [...first, { kind: 'sql', statement } as const, ...last];
   return at === null || typeof at === 'string'
@@ -207,4 +220,4 @@ function stepFor(action: SqlAction, difference: SqlDifference<SqlEntryStatement>
 export const skipDuringReleaseChange =
   (rule: Rule): Rule =>
   v =>
-    versionChange(v) !== null || isBalancingSuspended(v) ? null : rule(v);
+    pendingVersionChange(v) !== null || isBalancingSuspended(v) ? null : rule(v);

@@ -1,15 +1,15 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { joinWithAnd } from '#compiler/diagnostics/wording.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { type BackendBlacklisting, blacklistingsOf } from '../world/blacklists.ts';
+import { type BackendBlacklistEntry, blacklistEntriesForBackend } from '../world/blacklists.ts';
 import {
   type BeNode,
   blacklistedBackends,
   type ClusterView,
+  emptiedStorageFolders,
   isComputeNode,
-  lostFolders,
+  isRunningWithLostData,
   readOnlyView,
-  runsWithoutData,
 } from '../world/cluster-view.ts';
 import type { BeData, World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
@@ -18,7 +18,7 @@ import { roughDuration } from './time-span.ts';
 /** Returns a deviation for each BE that an FE has blacklisted. Its row stays alive, so nothing else shows that. */
 export const blacklistDeviations = (v: ClusterView): Deviation[] =>
   blacklistedBackends(v).flatMap(node =>
-    [...groupBy(blacklistingsOf(v.world, node), ({ by }) => by).values()].flatMap((entries): Deviation[] => {
+    [...groupBy(blacklistEntriesForBackend(v.world, node), ({ by }) => by).values()].flatMap((entries): Deviation[] => {
       const [{ by }] = entries;
       // Skip a dead BE that StarRocks has blacklisted by itself: it is already reported as dead.
       if (by === 'starrocks' && node.row?.alive !== true) return [];
@@ -35,13 +35,13 @@ export const blacklistDeviations = (v: ClusterView): Deviation[] =>
     }),
   );
 
-const AUTHORS: Readonly<Record<BackendBlacklisting['by'], string>> = {
+const AUTHORS: Readonly<Record<BackendBlacklistEntry['by'], string>> = {
   run: 'where a run has put it for a stop',
   person: 'where a person has put it',
   starrocks: 'after failed connections',
 };
 
-function hintFor(node: BeNode, by: BackendBlacklisting['by']): string {
+function hintFor(node: BeNode, by: BackendBlacklistEntry['by']): string {
   if (by === 'run') return 'Unless that run still works, deploy: until then, writes fail if one more BE stops.';
   if (by === 'starrocks')
     return 'StarRocks removes the entry when the FE reaches all its ports again. If it stays, check the network between them.';
@@ -52,13 +52,13 @@ function hintFor(node: BeNode, by: BackendBlacklisting['by']): string {
 /** Finds BEs that keep running after they have lost data. Nothing else shows that: they answer, and stay alive. */
 export const lostDataDeviations = (desired: ClusterJson, world: World): Deviation[] =>
   readOnlyView(desired, world)
-    .backends.filter(runsWithoutData)
+    .backends.filter(isRunningWithLostData)
     .map(node => ({
       kind: 'data-lost',
       severity: 'error',
       node: node.key,
       expected: 'its data',
-      found: `${lostFolders(node).join(' and ')} empty, while the BE runs`,
+      found: `${emptiedStorageFolders(node).join(' and ')} empty, while the BE runs`,
       hint: 'Queries that read there may fail. If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.',
     }));
 

@@ -60,7 +60,7 @@ const from = (one: ObservedBackup | undefined): string =>
   one === undefined ? 'none' : `the last one from ${one.begun.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
 /** Returns the warning that the newest backup is incomplete. @param flaw a clause: `lacks sales` */
-export const flawedBackupDeviation = (name: string, flaw: string): Deviation => ({
+export const incompleteBackupWarning = (name: string, flaw: string): Deviation => ({
   kind: 'no-new-backup',
   severity: 'warning',
   node: null,

@@ -1,5 +1,5 @@
 import { bracketIpv6 } from '#compiler/contract/address.ts';
-import type { SqlFinding } from '../world/by-sql/entry.ts';
+import type { SqlConfigDeviation } from '../world/by-sql/entry.ts';
 
 export type DeviationKind =
   | 'no-leader'
@@ -28,7 +28,7 @@ export type DeviationKind =
   | 'wrong-clock'
   | 'disks-lost-set'
   | 'replicas-differ'
-  | SqlFinding['kind']
+  | SqlConfigDeviation['kind']
   | 'no-new-backup'
   | 'no-proven-backup';
 
@@ -59,7 +59,10 @@ interface Change {
  * Turns errors into warnings where a pending change on the same machine explains them.
  * @param changes postponed, or not deployed yet
  */
-export const demotePendingDeviations = (all: readonly Deviation[], changes: readonly Change[]): readonly Deviation[] =>
+export const demoteExpectedDeviationsToWarnings = (
+  all: readonly Deviation[],
+  changes: readonly Change[],
+): readonly Deviation[] =>
   all.map(one =>
     FIXED_BY_A_CHANGE.has(one.kind) && changes.some(isAbout(one)) ? { ...one, severity: 'warning' } : one,
   );

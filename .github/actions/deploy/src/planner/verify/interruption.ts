@@ -18,7 +18,7 @@ export interface ClientInterruption extends Readonly<Partial<Record<ProbeStateme
   /** New connections through the proxies of clients; absent if there are none that answered. */
   readonly connections?: ConnectionStats;
   /** The test rows that were written and lost; absent unless the run was asked to check writes. */
-  readonly rows?: WrittenRows;
+  readonly rows?: WriteProbeRowCounts;
   /** Why the last of the failed statements failed, as a clause; absent if none did. */
   readonly last_error?: string;
 }
@@ -38,7 +38,7 @@ export interface ConnectionStats {
 }
 
 /** Counts the test rows that StarRocks acknowledged during a run, and how many of them were missing afterwards. */
-export interface WrittenRows {
+export interface WriteProbeRowCounts {
   readonly written: number;
   /** Number of acknowledged rows that were missing afterwards; null if the rows could not be read back. */
   readonly lost: number | null;

@@ -1,5 +1,5 @@
 import { groupBy } from '../../base/group-by.ts';
-import { sqlEntries } from '../world/by-sql/table.ts';
+import { sqlReconcilers } from '../world/by-sql/table.ts';
 import type { ClusterNode, ClusterView } from '../world/cluster-view.ts';
 import { memoize } from '../world/memoize.ts';
 import { describeNodes, groupDrift } from '../world/setting-drift.ts';
@@ -11,7 +11,7 @@ const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length ==
  * Warns of settings that somebody changed on running nodes, and that cluster.yaml does not mention. A deploy does not
  * reset them, because somebody may depend on them.
  */
-export const manualSettingDeviations = (v: ClusterView): Deviation[] =>
+export const manuallyChangedSettingWarnings = (v: ClusterView): Deviation[] =>
   groupDrift(v, ({ declared }) => !declared).map(({ name, running, expected, nodes, where, toKeep }) => ({
     kind: 'set-by-hand',
     severity: 'warning',
@@ -55,7 +55,7 @@ function unreadOfNodes({ frontends, backends, world }: ClusterView): Deviation[]
 }
 
 const byNode = memoize((v: ClusterView) => {
-  const differences = sqlEntries.flatMap(([, entry]) => entry.differences(v));
+  const differences = sqlReconcilers.flatMap(([, entry]) => entry.differences(v));
   const all = differences.flatMap(({ at, finding }): Deviation[] => {
     const node = at === null || typeof at === 'string' ? at : at.key;
     return finding === undefined ? [] : [{ severity: 'error', node, ...finding }];
@@ -67,5 +67,5 @@ const byNode = memoize((v: ClusterView) => {
  * Returns the deviations in configuration that is applied with SQL, such as root's password or a location label.
  * @param node `address/service`; null for the whole cluster
  */
-export const sqlDeviations = (v: ClusterView, node: string | null): readonly Deviation[] =>
+export const sqlManagedConfigDeviations = (v: ClusterView, node: string | null): readonly Deviation[] =>
   byNode(v).get(node ?? '') ?? [];

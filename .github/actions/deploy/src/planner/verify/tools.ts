@@ -1,18 +1,18 @@
 import { hostPort, isIpv6 } from '#compiler/contract/address.ts';
-import type { ClusterJson, ToolService } from '#compiler/contract/cluster-json.ts';
-import { isProxy, KEEPALIVED, openedPorts, type Placement, placementsOf } from '../world/placement.ts';
+import type { AuxiliaryService, ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { isProxy, KEEPALIVED, openedPorts, type ServicePlacement, servicePlacementsOf } from '../world/placement.ts';
 import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/virtual-ip.ts';
-import { machineAt, nodeAnswers, nodeKey, reachedMachines, type World } from '../world/world.ts';
+import { findReachedMachine, isNodeResponding, nodeKey, reachedMachines, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
 /** Reports each proxy or monitoring service that does not work, and machines that wrongly have the virtual IP. */
-export const toolDeviations = (desired: ClusterJson, after: World): Deviation[] => [
+export const proxyAndMonitoringDeviations = (desired: ClusterJson, after: World): Deviation[] => [
   ...silentTools(desired, after),
   ...strayAddresses(desired, after),
 ];
 
 function silentTools(desired: ClusterJson, after: World): Deviation[] {
-  return placementsOf(desired.hosts).tools.flatMap((tool): Deviation[] => {
+  return servicePlacementsOf(desired.hosts).tools.flatMap((tool): Deviation[] => {
     const found = troubleOf(tool, after);
     if (found === null) return [];
     const { host, service, key } = tool;
@@ -52,37 +52,43 @@ type Row = Readonly<Record<string, string>>;
 
 /** Returns one row of the status table for each monitoring service. */
 export const monitoringTableRows = (desired: ClusterJson, after: World): Row[] =>
-  placementsOf(desired.hosts).tools.flatMap(tool =>
+  servicePlacementsOf(desired.hosts).tools.flatMap(tool =>
     isProxy(tool.service.name) ? [] : { Monitoring: tool.service.kind, ...stateOf(tool, after) },
   );
 
 /** Returns one row for each proxy through which clients connect. */
 export const proxyTableRows = (desired: ClusterJson, after: World): Row[] =>
-  placementsOf(desired.hosts).tools.flatMap(tool =>
+  servicePlacementsOf(desired.hosts).tools.flatMap(tool =>
     isProxy(tool.service.name) ? { 'For clients': nameOf(tool, after), ...stateOf(tool, after) } : [],
   );
 
 /**
  * Returns a proxy's name for the status table. For keepalived it adds the host, because all instances share one URL.
  */
-function nameOf({ host, service: { kind, moving_address } }: Placement<ToolService>, { hosts }: World): string {
+function nameOf(
+  { host, service: { kind, moving_address } }: ServicePlacement<AuxiliaryService>,
+  { hosts }: World,
+): string {
   if (moving_address === undefined) return kind;
   return `${kind} on ${host.address}${virtualIpHolders(moving_address, hosts).includes(host.address) ? ' (has the address)' : ''}`;
 }
 
-const stateOf = (tool: Placement<ToolService>, after: World): Row => ({
+const stateOf = (tool: ServicePlacement<AuxiliaryService>, after: World): Row => ({
   URL: urlOf(tool),
   State: after.hosts[tool.host.address]?.known === true ? (troubleOf(tool, after) ?? 'answers') : 'unknown',
 });
 
-const urlOf = ({ host, service }: Placement<ToolService>): string =>
+const urlOf = ({ host, service }: ServicePlacement<AuxiliaryService>): string =>
   `${isProxy(service.name) ? 'mysql' : 'http'}://${hostPort(service.moving_address ?? host.address, service.port)}`;
 
 const OUTDATED = 'its container has another definition';
 
 /** Says why a proxy or monitoring service does not work; null if it works, or if its machine did not answer. */
-function troubleOf({ host, service, key }: Placement<ToolService>, { hosts, answers }: World): string | null {
-  const machine = machineAt(hosts, host.address);
+function troubleOf(
+  { host, service, key }: ServicePlacement<AuxiliaryService>,
+  { hosts, answers }: World,
+): string | null {
+  const machine = findReachedMachine(hosts, host.address);
   if (machine === undefined) return null;
   const { containers, listeners } = machine;
   const container = containers.find(one => one.service === service.name);
@@ -95,5 +101,5 @@ function troubleOf({ host, service, key }: Placement<ToolService>, { hosts, answ
     return `its container is ${container.state}${code}`;
   }
   if (container.digest !== service.digest) return OUTDATED;
-  return nodeAnswers(answers, key) ? null : 'no answer';
+  return isNodeResponding(answers, key) ? null : 'no answer';
 }

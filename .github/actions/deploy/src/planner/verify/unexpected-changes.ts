@@ -1,15 +1,15 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { reportedStartTime } from '../world/cluster-view.ts';
-import { isRestartUnreported } from '../world/liveness.ts';
+import { isRestartUnseenByLeader } from '../world/liveness.ts';
 import { formerAddress } from '../world/moved-machines.ts';
-import { declaredEndpoint, placementsOf } from '../world/placement.ts';
+import { declaredEndpoint, servicePlacementsOf } from '../world/placement.ts';
 import { memberEndpoint } from '../world/rows.ts';
 import {
   type BackendRow,
-  type ClusterRows,
-  containerAt,
+  type ClusterStatusRows,
   type FrontendRow,
-  machineAt,
+  findNodeContainer,
+  findReachedMachine,
   type World,
 } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
@@ -33,7 +33,7 @@ interface RowSnapshot {
 export function unexpectedMemberChanges(
   declared: readonly CompiledHost[],
   before: World,
-  after: ClusterRows,
+  after: ClusterStatusRows,
   named: ReadonlySet<string>,
 ): Deviation[] {
   if (!before.cluster.known) return [];
@@ -66,10 +66,10 @@ export function unexpectedMemberChanges(
 
 /** Returns `address:port` that the named nodes had, if their machines have other addresses now. */
 function formerPlaces(declared: readonly CompiledHost[], { hosts }: World, named: ReadonlySet<string>): Set<string> {
-  const places = placementsOf(declared).all.filter(({ key }) => named.has(key));
+  const places = servicePlacementsOf(declared).all.filter(({ key }) => named.has(key));
   return new Set(
     places.flatMap(place => {
-      const address = formerAddress({ ...place, machine: machineAt(hosts, place.host.address) ?? null });
+      const address = formerAddress({ ...place, machine: findReachedMachine(hosts, place.host.address) ?? null });
       return address === null ? [] : [declaredEndpoint({ ...place, host: { ...place.host, address } })];
     }),
   );
@@ -80,8 +80,8 @@ const idOf = ({ traits }: RowSnapshot): string | null | undefined => traits.find
 
 /** Whether an earlier, killed run restarted the node, and the leader had not noticed when this run began. */
 function startedBefore({ key, start }: RowSnapshot, { hosts }: World): boolean {
-  const container = containerAt(hosts, key);
-  return container !== undefined && isRestartUnreported(container.started_at, start);
+  const container = findNodeContainer(hosts, key);
+  return container !== undefined && isRestartUnseenByLeader(container.started_at, start);
 }
 
 function differences(was: RowSnapshot, is: RowSnapshot | undefined): (readonly [string, string, string])[] {
@@ -98,8 +98,12 @@ function differences(was: RowSnapshot, is: RowSnapshot | undefined): (readonly [
  * Returns a snapshot of each FE and BE row. Its key is `address/service`, or `address:port` for an undeclared node.
  * @param restarting hosts whose FEs may have restarted after an election
  */
-function nodes(declared: readonly CompiledHost[], rows: ClusterRows, restarting: ReadonlySet<string>): RowSnapshot[] {
-  const keys = new Map(placementsOf(declared).all.map(place => [declaredEndpoint(place), place.key]));
+function nodes(
+  declared: readonly CompiledHost[],
+  rows: ClusterStatusRows,
+  restarting: ReadonlySet<string>,
+): RowSnapshot[] {
+  const keys = new Map(servicePlacementsOf(declared).all.map(place => [declaredEndpoint(place), place.key]));
   const seen = (row: FrontendRow | BackendRow, traits: readonly Trait[]): RowSnapshot => ({
     key: keys.get(memberEndpoint(row)) ?? memberEndpoint(row),
     place: memberEndpoint(row),

@@ -1,39 +1,39 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import { CLOCK_FIX, clockOffsetFromFrontends } from '../conditions/clock.ts';
-import { fixText } from '../conditions/condition.ts';
-import { type ClusterView, neverRan, readOnlyView, roleDiffers } from '../world/cluster-view.ts';
+import { formatFixAdvice } from '../conditions/condition.ts';
+import { type ClusterView, frontendRoleDiffers, readOnlyView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
 import { isTimedOutAnswer } from '../world/liveness.ts';
 import {
   declaredAndReportedPorts,
   declaredEndpoint,
   isComputeService,
-  nodeIdentity,
+  nodeHostAndPort,
   nodeServicesOf,
 } from '../world/placement.ts';
 import { leaderRow, memberEndpoint, nodeKindOfMember } from '../world/rows.ts';
 import {
-  answeredByForeignFe,
-  markerOfOtherCluster,
+  areRowsFromUnmanagedFe,
+  deployMarkerOfOtherCluster,
   type UndeclaredMember,
   undeclaredMembers,
 } from '../world/strangers.ts';
 import {
   type BackendRow,
   type BeData,
-  type ClusterRows,
-  containerAt,
+  type ClusterStatusRows,
   type FrontendRow,
+  findNodeContainer,
+  findReachedMachine,
   isBackendAt,
-  machineAt,
   nodeKey,
   type World,
 } from '../world/world.ts';
 import { blacklistDeviations, describeDrainProgress, lostDataDeviations } from './backends.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
-import { manualSettingDeviations, sqlDeviations, unreadableSettingDeviations } from './settings.ts';
+import { manuallyChangedSettingWarnings, sqlManagedConfigDeviations, unreadableSettingDeviations } from './settings.ts';
 import { roughDuration } from './time-span.ts';
-import { toolDeviations } from './tools.ts';
+import { proxyAndMonitoringDeviations } from './tools.ts';
 import { unexpectedMemberChanges } from './unexpected-changes.ts';
 
 /**
@@ -63,7 +63,7 @@ export function verifyCluster(
       ...withoutLeader(readOnlyView(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
       ...lostDataDeviations(own, after),
       ...down.filter(({ hint }) => hint === START_HINT || hint === RESUME_REBOOT_HINT),
-      ...toolDeviations(own, after),
+      ...proxyAndMonitoringDeviations(own, after),
     ];
   }
   const rows = after.cluster.value;
@@ -82,12 +82,12 @@ export function verifyCluster(
       ...disksLostSet(host, after),
     ]),
     ...undeclared(v),
-    ...manualSettingDeviations(v),
+    ...manuallyChangedSettingWarnings(v),
     ...(before === null ? [] : unexpectedMemberChanges([...desired.hosts, ...after.leaving], before, rows, named)),
   ];
   // Report unreadable settings only if there is no error: a failed node can be their cause, and matters more.
   const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadableSettingDeviations(v);
-  return [...found.map(stoppedOnPurpose(after)), ...unread, ...toolDeviations(own, after)];
+  return [...found.map(stoppedOnPurpose(after)), ...unread, ...proxyAndMonitoringDeviations(own, after)];
 }
 
 /**
@@ -97,7 +97,7 @@ const withoutOtherClusters = (desired: ClusterJson, { hosts }: World): ClusterJs
   ...desired,
   hosts: desired.hosts.filter(({ address }) => {
     const machine = hosts[address];
-    return machine?.known !== true || markerOfOtherCluster(machine.value, desired) === null;
+    return machine?.known !== true || deployMarkerOfOtherCluster(machine.value, desired) === null;
   }),
 });
 
@@ -108,7 +108,7 @@ const withoutOtherClusters = (desired: ClusterJson, { hosts }: World): ClusterJs
 function withoutLeader({ frontends, world }: ClusterView, reason: string, elsewhere: boolean): Deviation[] {
   if (frontends.some(({ key }) => isTimedOutAnswer(world.answers[key])))
     return [finding('unknown', null, "the leader's rows", reason, 'Look again in a minute: FEs are slow to answer.')];
-  if (frontends.some(node => !neverRan(node))) {
+  if (frontends.some(node => !wasNodeNeverDeployed(node))) {
     const hint = frontends.some(({ machine }) => machine === null)
       ? 'Make every machine reachable, then start the follower FEs that are down: more than half of them must run.'
       : startFollowers;
@@ -132,7 +132,7 @@ const stoppedOnPurpose =
   ({ hosts }: World) =>
   (one: Deviation): Deviation => {
     if ((one.kind !== 'dead' && one.kind !== 'silent') || one.node === null || one.severity !== 'error') return one;
-    if (containerAt(hosts, one.node)?.state !== 'exited') return one;
+    if (findNodeContainer(hosts, one.node)?.state !== 'exited') return one;
     const machine = hosts[one.node.split('/')[0] ?? ''];
     const { reboot = 'done', lock } = machine?.known === true ? machine.value : { lock: null };
     if (reboot === 'done') return { ...one, found: `${one.found}: it was stopped on purpose`, hint: START_HINT };
@@ -154,12 +154,12 @@ const finding = (
   severity: Deviation['severity'] = 'error',
 ): Deviation => ({ kind, severity, node, expected, found, hint });
 
-function clusterAsWhole(v: ClusterView, rows: ClusterRows): Deviation[] {
+function clusterAsWhole(v: ClusterView, rows: ClusterStatusRows): Deviation[] {
   const found: Deviation[] = [];
   if (rows.leader === null) {
     found.push(finding('no-leader', null, 'one FE with Role LEADER', 'no row says LEADER', startFollowers));
   }
-  found.push(...sqlDeviations(v, null));
+  found.push(...sqlManagedConfigDeviations(v, null));
   const differ = rows.inconsistent_tablets ?? 0;
   if (differ > 0) {
     const what = `${differ} ${differ === 1 ? 'tablet has replicas' : 'tablets have replicas'} with different data`;
@@ -172,7 +172,9 @@ function clusterAsWhole(v: ClusterView, rows: ClusterRows): Deviation[] {
 
 /** Reports tablet balancing that an interrupted release change has left off. A later run restores it. */
 function balanceHeld(desired: ClusterJson, after: World): Deviation[] {
-  const noted = desired.hosts.filter(({ address }) => machineAt(after.hosts, address)?.fe.state.switches != null);
+  const noted = desired.hosts.filter(
+    ({ address }) => findReachedMachine(after.hosts, address)?.fe.state.switches != null,
+  );
   if (noted.length === 0) return [];
   const where = noted.map(host => host.address).join(', ');
   const found = `its old settings are saved on ${where}, and nobody has restored them`;
@@ -185,7 +187,7 @@ function wrongClocks({ desired, machines }: ClusterView): Deviation[] {
     const away = clockOffsetFromFrontends(address, { desired, machines });
     if (away === null) return [];
     const found = `${roughDuration(Math.abs(away.ms) / 1000)} ${away.ms > 0 ? 'ahead' : 'behind'}`;
-    return [finding('wrong-clock', address, `the clock of ${away.from}`, found, fixText(CLOCK_FIX), 'warning')];
+    return [finding('wrong-clock', address, `the clock of ${away.from}`, found, formatFixAdvice(CLOCK_FIX), 'warning')];
   });
 }
 
@@ -206,7 +208,7 @@ function disksLostSet(host: CompiledHost, after: World): Deviation[] {
  * Reports nodes with the id of another cluster. An FE with empty metadata and no helper founds a second cluster, which
  * looks healthy on its own port (seen on a real FE).
  */
-function identities(desired: ClusterJson, after: World, rows: ClusterRows): Deviation[] {
+function identities(desired: ClusterJson, after: World, rows: ClusterStatusRows): Deviation[] {
   const ids = new Set(rows.frontends.map(row => row.cluster_id));
   const id = [...ids].join(', ');
   const hint = 'Stop that node before other nodes join it; its data folders stay, and `plan` shows how it rejoins.';
@@ -272,7 +274,7 @@ function dead(node: string, host: CompiledHost, errMsg: string): Deviation {
     : finding('dead', node, 'Alive true', why, DIAGNOSE_HINT);
 }
 
-function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: ClusterRows): Deviation[] {
+function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: ClusterStatusRows): Deviation[] {
   const node = nodeKey(host.address, fe.name);
   const row = rows.frontends.find(candidate => candidate.host === host.address);
   if (row === undefined) {
@@ -298,7 +300,7 @@ function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: Clust
 }
 
 function wrongRole(node: string, fe: FeService, row: FrontendRow): Deviation[] {
-  if (!roleDiffers({ row, service: fe })) return [];
+  if (!frontendRoleDiffers({ row, service: fe })) return [];
   const hint = 'Deploy: the FE joins again in its new role, one FE at a time.';
   return [finding('wrong-role', node, fe.role.toUpperCase(), row.role, hint)];
 }
@@ -310,7 +312,7 @@ function notJoined(node: string, row: FrontendRow): Deviation[] {
   return [finding('not-joined', node, 'Join true', 'Join false', hint)];
 }
 
-function lagging(node: string, row: FrontendRow, rows: ClusterRows): Deviation[] {
+function lagging(node: string, row: FrontendRow, rows: ClusterStatusRows): Deviation[] {
   const leader = leaderRow(rows.frontends);
   const behind = leader === undefined ? 0 : leader.replayed_journal_id - row.replayed_journal_id;
   if (leader === undefined || behind <= lagAllowed) return [];
@@ -319,10 +321,10 @@ function lagging(node: string, row: FrontendRow, rows: ClusterRows): Deviation[]
   return [finding('lagging', node, expected, `${row.replayed_journal_id}, ${behind} behind`, hint)];
 }
 
-function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: ClusterRows): Deviation[] {
+function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: ClusterStatusRows): Deviation[] {
   const node = nodeKey(host.address, be.name);
   const place = { host, service: be };
-  const row = rows.backends.find(candidate => isBackendAt(candidate, nodeIdentity(place)));
+  const row = rows.backends.find(candidate => isBackendAt(candidate, nodeHostAndPort(place)));
   if (row === undefined) {
     if (mayHaveUndeclaredRow(v, node)) return [];
     const hint = 'Deploy again: it registers the BE; a BE never registers itself over storage that it already has.';
@@ -332,7 +334,7 @@ function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: Cluste
   const found = [
     ...decommissioned(node, row),
     ...wrongPorts(node, 'Deploy: the BE restarts with the ports of cluster.yaml.', declaredAndReportedPorts(be, row)),
-    ...sqlDeviations(v, node),
+    ...sqlManagedConfigDeviations(v, node),
   ];
   if (!row.alive) return [...found, dead(node, host, row.err_msg)];
   return [...found, ...wrongVersion(node, v.desired, row.version)];
@@ -378,7 +380,7 @@ function undeclared(v: ClusterView): Deviation[] {
       return [draining(row, machine?.be[service.name]?.drain, v.rows?.clone_error)];
     return [extra(row, `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`)];
   });
-  const others = answeredByForeignFe(v) ? [] : undeclaredMembers(v);
+  const others = areRowsFromUnmanagedFe(v) ? [] : undeclaredMembers(v);
   return [
     ...leaving,
     // `frontend` already reports an FE with other ports.

@@ -2,10 +2,10 @@ import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import {
   type BackendRow,
   type BlacklistEntry,
-  containerAt,
-  known,
-  machineAt,
-  nodeAnswers,
+  findNodeContainer,
+  findReachedMachine,
+  isNodeResponding,
+  knownValue,
   nodeKey,
   type ObservedMachine,
   type World,
@@ -24,7 +24,7 @@ interface Backend {
 }
 
 /** A BE on the blacklist of one FE. */
-export interface BackendBlacklisting {
+export interface BackendBlacklistEntry {
   /** Address of the FE. */
   readonly frontend: string;
   /** Who added the entry. StarRocks adds one after a failed connection, and later removes it by itself. */
@@ -32,53 +32,60 @@ export interface BackendBlacklisting {
 }
 
 /** Returns the addresses of the FEs that a run has asked to blacklist the BE, as recorded on the BE's machine. */
-export const recordedBlacklistFrontends = ({ machine, service }: Backend): readonly string[] =>
+export const frontendsAskedToBlacklist = ({ machine, service }: Backend): readonly string[] =>
   machine?.be[service.name]?.blacklisted_on ?? [];
 
 /** Returns the BE blacklist of this FE; null if it was not read, or if the FE does not answer. */
-export function blacklistOf({ blacklists, answers }: World, frontend: string): readonly BlacklistEntry[] | null {
+export function blacklistOfFrontend(
+  { blacklists, answers }: World,
+  frontend: string,
+): readonly BlacklistEntry[] | null {
   const list = blacklists?.[frontend];
-  return list?.known === true && nodeAnswers(answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
+  return list?.known === true && isNodeResponding(answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
 }
 
 /**
  * Returns one entry for each FE that has blacklisted this BE. If a run has asked an FE to blacklist it and that FE's
  * list cannot be read, the entry is assumed to exist until the FE stops.
  */
-export function blacklistingsOf(world: World, node: Backend): BackendBlacklisting[] {
+export function blacklistEntriesForBackend(world: World, node: Backend): BackendBlacklistEntry[] {
   const { row } = node;
   if (row === null) return [];
-  const noted = recordedBlacklistFrontends(node);
-  return [...new Set([...Object.keys(world.blacklists ?? {}), ...noted])].flatMap((frontend): BackendBlacklisting[] => {
-    const list = blacklistOf(world, frontend);
-    if (list === null) return noted.includes(frontend) && mayRun(world, frontend) ? [{ frontend, by: 'run' }] : [];
-    const entry = list.find(({ id }) => id === row.id);
-    if (entry === undefined) return [];
-    return [{ frontend, by: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person' }];
-  });
+  const noted = frontendsAskedToBlacklist(node);
+  return [...new Set([...Object.keys(world.blacklists ?? {}), ...noted])].flatMap(
+    (frontend): BackendBlacklistEntry[] => {
+      const list = blacklistOfFrontend(world, frontend);
+      if (list === null) return noted.includes(frontend) && mayRun(world, frontend) ? [{ frontend, by: 'run' }] : [];
+      const entry = list.find(({ id }) => id === row.id);
+      if (entry === undefined) return [];
+      return [{ frontend, by: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person' }];
+    },
+  );
 }
 
 /** Whether the FE's process may still be running. An FE that does not answer still keeps its blacklist. */
 function mayRun({ cluster, hosts }: World, frontend: string): boolean {
-  if (machineAt(hosts, frontend) !== undefined)
-    return containerAt(hosts, nodeKey(frontend, 'starrocks-fe'))?.state === 'running';
+  if (findReachedMachine(hosts, frontend) !== undefined)
+    return findNodeContainer(hosts, nodeKey(frontend, 'starrocks-fe'))?.state === 'running';
   return !cluster.known || cluster.value.frontends.some(row => row.host === frontend && row.alive);
 }
 
 /** Returns the addresses of FEs that answer, but have not shown their list. */
 export const frontendsWithUnknownBlacklist = ({ blacklists = {}, answers }: World): string[] =>
   Object.keys(blacklists).filter(
-    frontend => blacklists[frontend]?.known === false && nodeAnswers(answers, nodeKey(frontend, 'starrocks-fe')),
+    frontend => blacklists[frontend]?.known === false && isNodeResponding(answers, nodeKey(frontend, 'starrocks-fe')),
   );
 
 /** Whether the next observation may show different blacklists although nobody has changed them. */
-export const blacklistsMayChange = ({ blacklists = {} }: World): boolean =>
+export const hasUnreadOrAutomaticBlacklists = ({ blacklists = {} }: World): boolean =>
   Object.values(blacklists).some(list => !list.known || list.value.some(({ automatic }) => automatic));
 
 /** Returns the BackendIds on the list of any FE. */
 export const blacklistedIds = (world: World): ReadonlySet<string> =>
   new Set(
-    Object.keys(world.blacklists ?? {}).flatMap(frontend => blacklistOf(world, frontend)?.map(({ id }) => id) ?? []),
+    Object.keys(world.blacklists ?? {}).flatMap(
+      frontend => blacklistOfFrontend(world, frontend)?.map(({ id }) => id) ?? [],
+    ),
   );
 
 /** Returns the world in which these FEs have this entry for the BE, or none if it is null. */
@@ -89,8 +96,8 @@ export function withBlacklistEntry(
   entry: BlacklistEntry | null,
 ): World {
   const changed = frontends.flatMap(frontend => {
-    const others = blacklistOf(world, frontend)?.filter(one => one.id !== id);
-    return others === undefined ? [] : [[frontend, known(entry === null ? others : [...others, entry])] as const];
+    const others = blacklistOfFrontend(world, frontend)?.filter(one => one.id !== id);
+    return others === undefined ? [] : [[frontend, knownValue(entry === null ? others : [...others, entry])] as const];
   });
   return changed.length === 0
     ? world

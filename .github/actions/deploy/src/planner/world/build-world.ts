@@ -2,13 +2,13 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { BeIndex, ClusterJson } from '#compiler/contract/cluster-json.ts';
 import {
   type BackendRow,
-  type ClusterRows,
+  type ClusterStatusRows,
   type FeData,
   type FrontendRow,
   isBackendAt,
-  known,
+  knownValue,
   type ObservedMachine,
-  unknown,
+  unknownWithReason,
   type World,
 } from './world.ts';
 
@@ -20,9 +20,9 @@ export const EMPTY_FE_DATA: FeData = {
 };
 
 /** Returns an unused machine with all that a deploy needs, for simulations. `memory` is its RAM in bytes. */
-export const freshMachine = (memory: number): ObservedMachine => ({
+export const emptyObservedMachine = (memory: number): ObservedMachine => ({
   clock_skew_ms: 0,
-  docker: known({ engine: '28', compose: '2.26' }),
+  docker: knownValue({ engine: '28', compose: '2.26' }),
   marker: null,
   files: {},
   staged: [],
@@ -43,9 +43,9 @@ export const freshMachine = (memory: number): ObservedMachine => ({
  * Returns a simulated state in which all declared machines are reachable and empty. `memory` is each machine's RAM in
  * bytes.
  */
-export const freshWorld = (desired: ClusterJson, memory = Number.POSITIVE_INFINITY): World => ({
-  hosts: Object.fromEntries(desired.hosts.map(host => [host.address, known(freshMachine(memory))])),
-  cluster: unknown('no FE answers'),
+export const worldOfEmptyMachines = (desired: ClusterJson, memory = Number.POSITIVE_INFINITY): World => ({
+  hosts: Object.fromEntries(desired.hosts.map(host => [host.address, knownValue(emptyObservedMachine(memory))])),
+  cluster: unknownWithReason('no FE answers'),
   leaving: [],
   answers: {},
   switches: {},
@@ -102,7 +102,7 @@ export function updateMachine(
 ): World {
   const answer = world.hosts[address];
   if (answer?.known !== true) return world;
-  return { ...world, hosts: { ...world.hosts, [address]: known(change(answer.value)) } };
+  return { ...world, hosts: { ...world.hosts, [address]: knownValue(change(answer.value)) } };
 }
 
 export const updateFeData = (machine: ObservedMachine, change: (fe: FeData) => FeData): ObservedMachine => ({
@@ -111,10 +111,13 @@ export const updateFeData = (machine: ObservedMachine, change: (fe: FeData) => F
 });
 
 /** Changes what the leader shows in SHOW FRONTENDS and SHOW BACKENDS. Without a leader, the world stays as it is. */
-export function updateClusterRows(world: World, change: (rows: ClusterRows) => Partial<ClusterRows>): World {
+export function updateClusterRows(
+  world: World,
+  change: (rows: ClusterStatusRows) => Partial<ClusterStatusRows>,
+): World {
   if (!world.cluster.known) return world;
   const { value } = world.cluster;
-  return { ...world, cluster: known({ ...value, ...change(value) }) };
+  return { ...world, cluster: knownValue({ ...value, ...change(value) }) };
 }
 
 export const updateBackendRow = (

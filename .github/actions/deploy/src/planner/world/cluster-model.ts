@@ -4,7 +4,7 @@ import { newBackendRow, newFrontendRow, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/table.ts';
 import { majority } from './gates.ts';
 import { withStoppedContainer } from './machine-operations.ts';
-import { backendPlacementOf, placementsOf } from './placement.ts';
+import { backendPlacementOf, servicePlacementsOf } from './placement.ts';
 import { isVoter, leaderRow } from './rows.ts';
 import {
   type BackendRow,
@@ -14,15 +14,15 @@ import {
   type FrontendRow,
   hasMetadataOfDroppedFe,
   isBackendAt,
-  type Known,
-  known,
+  isNodeResponding,
+  type KnownOrUnknown,
+  knownValue,
   type MachinesByAddress,
-  nodeAnswers,
   nodeKey,
   type ObservedMachine,
   reachedMachines,
   type UpgradeSettings,
-  unknown,
+  unknownWithReason,
   type World,
 } from './world.ts';
 
@@ -40,7 +40,7 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
   const seen = reachedMachines(world.hosts);
   const machines = withoutCrashing(desired, seen, world.answers);
   const cluster = withSelfRegisteredNodes(desired, electLeader(desired, world, machines), machines);
-  const [declared, leaving] = [placementsOf(desired.hosts), placementsOf(world.leaving)];
+  const [declared, leaving] = [servicePlacementsOf(desired.hosts), servicePlacementsOf(world.leaving)];
   /** Whether each node answers. */
   const answering = new Map<string, boolean>();
   for (const { host, service, key } of [...leaving.all, ...declared.all]) {
@@ -55,7 +55,7 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
   if (!cluster.known) return { ...world, cluster, answers: withAnswers(world.answers, answering) };
   const { value: rows } = cluster;
   const switches: Record<string, UpgradeSettings> = {};
-  const blacklists: Record<string, Known<readonly BlacklistEntry[]>> = {};
+  const blacklists: Record<string, KnownOrUnknown<readonly BlacklistEntry[]>> = {};
   const heard = mapOrSame(rows.frontends, row => {
     const here = declared.frontendsOf.get(row.host)?.[0];
     const node = here ?? leaving.frontendsOf.get(row.host)?.[0];
@@ -77,7 +77,7 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
     if (node === undefined || machine === undefined) return row;
     const { name } = node.service;
     const alive =
-      isRunning(machine, name) || (nodeAnswers(world.answers, node.key) && keepsRunningWithoutData(machine, name));
+      isRunning(machine, name) || (isNodeResponding(world.answers, node.key) && keepsRunningWithoutData(machine, name));
     answering.set(node.key, alive);
     if (!alive) return updateOrSame(row, { alive });
     if (row.computes !== true && machine.be[name]?.storage !== 'whole' && machine.be[name]?.lost === undefined)
@@ -89,7 +89,7 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
   const answers = withAnswers(world.answers, answering);
   const frontends = withLeader(heard);
   if (frontends === null) {
-    return { ...world, answers, cluster: unknown('no majority of followers is up') };
+    return { ...world, answers, cluster: unknownWithReason('no majority of followers is up') };
   }
   const leader = leaderRow(frontends)?.host ?? rows.leader;
   return {
@@ -98,7 +98,7 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
       ...world.hosts,
       ...changedMachines(seen, frontends, fresh, answers, desired.shared_data !== undefined),
     },
-    cluster: known({
+    cluster: knownValue({
       ...rows,
       leader,
       frontends,
@@ -113,8 +113,10 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
 }
 
 /** An FE removes its automatic blacklist entries by itself, so only the manual ones remain. */
-const settledBlacklist = (list: Known<readonly BlacklistEntry[]> | undefined): Known<readonly BlacklistEntry[]> =>
-  known(list?.known === true ? list.value.filter(({ automatic }) => !automatic) : []);
+const settledBlacklist = (
+  list: KnownOrUnknown<readonly BlacklistEntry[]> | undefined,
+): KnownOrUnknown<readonly BlacklistEntry[]> =>
+  knownValue(list?.known === true ? list.value.filter(({ automatic }) => !automatic) : []);
 
 /**
  * Marks a crash-looping container as stopped if cluster.yaml has a new definition for it with the same image, because
@@ -126,12 +128,12 @@ function withoutCrashing(
   answers: World['answers'],
 ): MachinesByAddress {
   let found: Map<string, ObservedMachine> | null = null;
-  for (const { host, service, key } of placementsOf(hosts).all) {
+  for (const { host, service, key } of servicePlacementsOf(hosts).all) {
     const machine = (found ?? machines).get(host.address);
     const container = machine?.containers.find(one => one.service === service.name);
     if (machine === undefined || container === undefined || container.restarts === 0) continue;
     const isCorrected = container.digest !== service.digest && container.image === service.image;
-    if (!isCorrected || isHealthyContainer(container) || nodeAnswers(answers, key)) continue;
+    if (!isCorrected || isHealthyContainer(container) || isNodeResponding(answers, key)) continue;
     found ??= new Map(machines);
     found.set(host.address, withStoppedContainer(machine, service.name));
   }
@@ -145,7 +147,7 @@ export function worldAfterWait(desired: ClusterJson, world: World): World {
   if (rows === null || (rows.unhealthy_tablets ?? 0) === 0) return after;
   const isOff = after.switches[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
   if (isOff || countBackendsAcceptingTablets(rows.backends) < desired.default_replication_num) return after;
-  return { ...after, cluster: known({ ...rows, unhealthy_tablets: 0 }) };
+  return { ...after, cluster: knownValue({ ...rows, unhealthy_tablets: 0 }) };
 }
 
 /** Returns the same array if no element changed, so that results cached for it stay valid. */
@@ -166,7 +168,7 @@ function withAnswers(before: World['answers'], answering: ReadonlyMap<string, bo
     return !(answer?.known === true && answer.value === value);
   });
   if (changed.length === 0) return before;
-  return { ...before, ...Object.fromEntries(changed.map(([key, value]) => [key, known(value)])) };
+  return { ...before, ...Object.fromEntries(changed.map(([key, value]) => [key, knownValue(value)])) };
 }
 
 /**
@@ -208,7 +210,7 @@ function withSelfRegisteredNodes(
   }
   if (frontends.length + backends.length === 0) return cluster;
   const all = { frontends: [...rows.frontends, ...frontends], backends: [...rows.backends, ...backends] };
-  return known({ ...rows, ...all });
+  return knownValue({ ...rows, ...all });
 }
 
 /**
@@ -246,7 +248,7 @@ function changedMachines(
     const member = row === undefined ? healthy : withMembership(healthy, row, isShared);
     const heard = fresh.get(address);
     const machine = heard === undefined ? member : withStorage(member, heard, rows[0]?.cluster_id ?? '');
-    if (machine !== before) changed[address] = known(machine);
+    if (machine !== before) changed[address] = knownValue(machine);
   }
   return changed;
 }
@@ -257,11 +259,15 @@ export function withHealthyContainers(
   address: string,
   answers: World['answers'],
 ): ObservedMachine {
-  if (machine.containers.every(one => isHealthyContainer(one) || !nodeAnswers(answers, nodeKey(address, one.service))))
+  if (
+    machine.containers.every(
+      one => isHealthyContainer(one) || !isNodeResponding(answers, nodeKey(address, one.service)),
+    )
+  )
     return machine;
   const containers = machine.containers.map(
     (one): Container =>
-      nodeAnswers(answers, nodeKey(address, one.service))
+      isNodeResponding(answers, nodeKey(address, one.service))
         ? { ...one, ...(one.state === 'restarting' && { state: 'running' }), health: 'healthy' }
         : one,
   );
@@ -373,7 +379,7 @@ function electLeader(desired: ClusterJson, { cluster }: World, machines: Machine
     const name = feData(host.address)?.name ?? row.name;
     return { ...row, name, version, last_heartbeat: 'now', join: true };
   });
-  return known({
+  return knownValue({
     asked: leader,
     leader,
     frontends,

@@ -2,19 +2,19 @@ import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } fro
 import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
-import { blacklistedIds, blacklistingsOf } from './blacklists.ts';
+import { blacklistEntriesForBackend, blacklistedIds } from './blacklists.ts';
 import { hasHeartbeatSince, missesHeartbeats, newestHeartbeat } from './liveness.ts';
 import { memoize } from './memoize.ts';
-import { backendPlacementOf, isComputeService, type Placement, placementsOf } from './placement.ts';
+import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './placement.ts';
 import { isVoter } from './rows.ts';
 import {
   type BackendRow,
-  type ClusterRows,
+  type ClusterStatusRows,
   type Container,
   type FeData,
   type FrontendRow,
+  isNodeResponding,
   type MachinesByAddress,
-  nodeAnswers,
   nodeKey,
   type ObservedMachine,
   reachedMachines,
@@ -35,16 +35,17 @@ export interface RunRequest {
 /** The request of a deploy: everything, on all machines. */
 export const FULL_DEPLOY: RunRequest = { hosts: null, service: null, intent: 'converge' };
 
-export const selectsHost = ({ hosts }: RunRequest, address: string): boolean => hosts === null || hosts.has(address);
+export const requestIncludesHost = ({ hosts }: RunRequest, address: string): boolean =>
+  hosts === null || hosts.has(address);
 
-export const selectsService = ({ service }: RunRequest, name: ServiceName | null): boolean =>
+export const requestIncludesService = ({ service }: RunRequest, name: ServiceName | null): boolean =>
   service === null || service === name;
 
 /**
  * What a run remembers about its own earlier steps, because observations do not show it. For example, the leader shows
  * a node as alive throughout a restart.
  */
-export interface RunMemory {
+export interface RunProgress {
   /** For each node that this run has started, by `address/service`: the start time that StarRocks showed before. */
   readonly started: Readonly<Record<string, { readonly start_time: string | null }>>;
   /** UnhealthyTabletNum before this run's first step. */
@@ -52,7 +53,7 @@ export interface RunMemory {
   /** Ids of the BEs that were dead or blacklisted before this run's first step. */
   readonly dead_before?: ReadonlySet<string>;
   /** The FEs' newest metadata images at the moments when this run asked for a new one; absent if it has not asked. */
-  readonly images?: Readonly<Partial<Record<MetadataImagePhase, Images>>>;
+  readonly images?: Readonly<Partial<Record<MetadataCheckpointPhase, Images>>>;
   /**
    * Optional work that the run has given up: the reasons of timed-out waits, and the `address/service` of each proxy or
    * monitoring service that failed.
@@ -71,16 +72,16 @@ export interface RunMemory {
 }
 
 /** The writable form of a run's progress, which the run updates after each operation. */
-export interface MutableRunMemory extends RunMemory {
+export interface MutableRunProgress extends RunProgress {
   readonly started: Record<string, { readonly start_time: string | null }>;
-  images?: NonNullable<RunMemory['images']>;
+  images?: NonNullable<RunProgress['images']>;
   spared?: readonly string[];
   rebooting?: readonly string[];
   tried?: readonly string[];
 }
 
 /** Returns the progress of a run that has done nothing yet, with the tablet health and the dead BEs at its start. */
-export function initialRunMemory(world: World): MutableRunMemory {
+export function initialRunProgress(world: World): MutableRunProgress {
   const rows = world.cluster.known ? world.cluster.value : null;
   const listed = blacklistedIds(world);
   const dead =
@@ -99,7 +100,7 @@ const lacksDisk = ({ hosts }: World): boolean =>
   );
 
 /** When a metadata image is written: `before` any node changes its release, or `after` all FEs are downgraded. */
-export type MetadataImagePhase = 'before' | 'after';
+export type MetadataCheckpointPhase = 'before' | 'after';
 
 /** The journal ids of the newest metadata images, by address of the FE. */
 type Images = Readonly<Record<string, readonly number[]>>;
@@ -117,7 +118,7 @@ export const newestMetadataImages = ({ image, shared_data, storage_image }: FeDa
 export const metadataImagesByFrontend = (world: World): Images =>
   Object.fromEntries(
     Object.entries(world.hosts).flatMap(([address, machine]) => {
-      const hears = nodeAnswers(world.answers, nodeKey(address, 'starrocks-fe'));
+      const hears = isNodeResponding(world.answers, nodeKey(address, 'starrocks-fe'));
       return hears && machine.known ? [[address, newestMetadataImages(machine.value.fe)]] : [];
     }),
   );
@@ -126,7 +127,7 @@ export interface PlannerInput {
   readonly desired: ClusterJson;
   readonly world: World;
   readonly request: RunRequest;
-  readonly memory: RunMemory;
+  readonly memory: RunProgress;
 }
 
 /** One declared FE or BE, with all that is known of it. */
@@ -160,7 +161,7 @@ export interface BeNode extends ClusterNode {
 /** The planner's input, with each node joined to its machine, container and row. Every rule reads this. */
 export interface ClusterView extends PlannerInput {
   readonly machines: MachinesByAddress;
-  readonly rows: ClusterRows | null;
+  readonly rows: ClusterStatusRows | null;
   readonly frontends: readonly FeNode[];
   readonly backends: readonly BeNode[];
   /** Nodes that cluster.yaml no longer names, until their rows and containers are gone. */
@@ -170,9 +171,9 @@ export interface ClusterView extends PlannerInput {
 
 /** Builds a view of the whole cluster for code that only inspects it, such as reports: no step has run yet. */
 export const readOnlyView = (desired: ClusterJson, world: World): ClusterView =>
-  buildView({ desired, world, request: FULL_DEPLOY, memory: EMPTY_RUN_MEMORY });
+  buildView({ desired, world, request: FULL_DEPLOY, memory: EMPTY_RUN_PROGRESS });
 
-export const EMPTY_RUN_MEMORY: RunMemory = { started: {}, unhealthy_before: null };
+export const EMPTY_RUN_PROGRESS: RunProgress = { started: {}, unhealthy_before: null };
 
 /** Returns the declared FEs, and those that were removed from cluster.yaml but may still vote. */
 export const allFrontends = (v: ClusterView): readonly FeNode[] => [...v.frontends, ...v.leavingFrontends];
@@ -193,14 +194,15 @@ export function selectedMachines({ desired, machines, request }: ClusterView): R
   const found: ReachedMachine[] = [];
   for (const host of desired.hosts) {
     const machine = machines.get(host.address);
-    if (machine !== undefined && !host.maintenance && selectsHost(request, host.address)) found.push({ host, machine });
+    if (machine !== undefined && !host.maintenance && requestIncludesHost(request, host.address))
+      found.push({ host, machine });
   }
   return found;
 }
 
 const NO_ROWS = { frontends: [], backends: [] };
-const frontendRows = memoize((rows: ClusterRows['frontends']) => groupBy(rows, row => row.host));
-const backendRows = memoize((rows: ClusterRows['backends']) => groupBy(rows, row => row.host));
+const frontendRows = memoize((rows: ClusterStatusRows['frontends']) => groupBy(rows, row => row.host));
+const backendRows = memoize((rows: ClusterStatusRows['backends']) => groupBy(rows, row => row.host));
 
 export function buildView(situation: PlannerInput): ClusterView {
   const { desired, world, request } = situation;
@@ -211,7 +213,7 @@ export function buildView(situation: PlannerInput): ClusterView {
   const [feNewest, beNewest] = [newestHeartbeat(frontends), newestHeartbeat(backends)];
   const leader = machines.get(rows?.leader ?? '') ?? null;
   const node = <S extends ClusterNode['service'], R extends FrontendRow | BackendRow>(
-    { host, service, key }: Placement<S>,
+    { host, service, key }: ServicePlacement<S>,
     row: R | null,
     newest: string | null,
   ) => {
@@ -228,21 +230,22 @@ export function buildView(situation: PlannerInput): ClusterView {
       unheard: row !== null && missesHeartbeats(row, newest),
       container: machine?.containers.find(container => container.service === name) ?? null,
       answers: answers?.known === true ? answers.value : null,
-      selected: !host.maintenance && selectsHost(request, host.address) && selectsService(request, name),
+      selected:
+        !host.maintenance && requestIncludesHost(request, host.address) && requestIncludesService(request, name),
     };
   };
-  const frontend = (place: Placement<FeService>): FeNode => {
+  const frontend = (place: ServicePlacement<FeService>): FeNode => {
     const port = place.service.ports.edit_log_port;
     const row = feRows.get(place.host.address)?.find(one => one.edit_log_port === port) ?? null;
     return node(place, row, feNewest);
   };
-  const backend = (place: Placement<BeService>): BeNode => {
+  const backend = (place: ServicePlacement<BeService>): BeNode => {
     const port = place.service.ports.heartbeat_service_port;
     const row = beRows.get(place.host.address)?.find(one => one.heartbeat_port === port) ?? null;
     return node(place, row, beNewest);
   };
-  const declared = placementsOf(desired.hosts);
-  const leaving = placementsOf(world.leaving);
+  const declared = servicePlacementsOf(desired.hosts);
+  const leaving = servicePlacementsOf(world.leaving);
   return {
     ...situation,
     machines,
@@ -278,7 +281,7 @@ export const unhealthyTabletBaseline = memoize(
 
 /** Rows of BEs that neither cluster.yaml nor its history in git names. */
 export const undeclaredBackendMembers = memoize(({ rows, desired, world }: ClusterView): readonly BackendRow[] => {
-  const places = [placementsOf(desired.hosts), placementsOf(world.leaving)];
+  const places = [servicePlacementsOf(desired.hosts), servicePlacementsOf(world.leaving)];
   return rows?.backends.filter(row => places.every(those => backendPlacementOf(those, row) === undefined)) ?? [];
 });
 
@@ -289,18 +292,18 @@ export const unhealthyBackends = memoize((v: ClusterView): readonly BeNode[] =>
 
 /** Returns the BEs and compute nodes that any FE has blacklisted. For the clients of that FE, they are down. */
 export const blacklistedBackends = memoize((v: ClusterView): readonly BeNode[] =>
-  allBackends(v).filter(node => blacklistingsOf(v.world, node).length > 0),
+  allBackends(v).filter(node => blacklistEntriesForBackend(v.world, node).length > 0),
 );
 
 /** Whether this run may change the node, and its machine has answered. */
 export const isSelectedAndReachable = (node: ClusterNode): boolean => node.selected && node.machine !== null;
 
 /** Whether the node's container has the declared definition. */
-export const isUpToDate = (node: ClusterNode): boolean => node.container?.digest === node.service.digest;
+export const isContainerUpToDate = (node: ClusterNode): boolean => node.container?.digest === node.service.digest;
 
 /** Whether the node's container has an outdated definition, and this run may restart it. */
 export const needsNewContainerDefinition = (node: ClusterNode): boolean =>
-  isSelectedAndReachable(node) && node.container !== null && !isUpToDate(node);
+  isSelectedAndReachable(node) && node.container !== null && !isContainerUpToDate(node);
 
 export const isContainerRunning = (node: Pick<ClusterNode, 'container'>): boolean =>
   node.container?.state === 'running';
@@ -319,7 +322,7 @@ export const hasUnfinishedJoin = ({ machine, service, answers }: ClusterNode): b
  * Whether the FE may be creating or joining the cluster right now: it has not finished, its container runs, and its
  * start script has not rejected the metadata as that of an interrupted attempt.
  */
-export const mayBeJoining = (node: ClusterNode): boolean =>
+export const mayFrontendBeJoining = (node: ClusterNode): boolean =>
   hasUnfinishedJoin(node) && isRunningOrRestarting(node) && node.machine?.fe.state.refused !== true;
 
 /**
@@ -338,7 +341,7 @@ export const isContainerHealthy = (node: ClusterNode): boolean =>
  * Whether the node works: the leader shows it alive with a recent heartbeat, it answers, and it has its data. If this
  * run has started the node, the row must also be newer than that start.
  */
-export function isNodeUp(node: ClusterNode, memory: RunMemory): boolean {
+export function isNodeUp(node: ClusterNode, memory: RunProgress): boolean {
   const { row } = node;
   if (row === null || !row.alive || node.answers !== true) return false;
   if (node.unheard) return false;
@@ -364,7 +367,7 @@ const heardAgain = ({ container, machine, leader }: ClusterNode, row: FrontendRo
   hasHeartbeatSince(row, container.started_at, { node: machine.clock_skew_ms, leader: leader.clock_skew_ms });
 
 /** Returns the storage folders of a BE that had data and are empty now. Newly declared folders do not count. */
-export function lostFolders({ machine, service }: ClusterNode): readonly string[] {
+export function emptiedStorageFolders({ machine, service }: ClusterNode): readonly string[] {
   const data = machine?.be[service.name];
   if (data?.lost !== undefined) return data.lost.map(({ path }) => path);
   // If the machine has recorded only that the BE was a member, and all storage is empty, every folder counts as lost.
@@ -372,13 +375,13 @@ export function lostFolders({ machine, service }: ClusterNode): readonly string[
   return isEmptied ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host) : [];
 }
 
-export const hasLostData = (node: ClusterNode): boolean => lostFolders(node).length > 0;
+export const hasLostData = (node: ClusterNode): boolean => emptiedStorageFolders(node).length > 0;
 
 /**
  * Whether the BE still answers although it has lost data. A running BE does not notice an emptied folder: it stays
  * alive, and queries that read there fail (seen on a real BE).
  */
-export const runsWithoutData = (node: ClusterNode): boolean => node.answers === true && hasLostData(node);
+export const isRunningWithLostData = (node: ClusterNode): boolean => node.answers === true && hasLostData(node);
 
 /** Whether the BE was a member of a cluster and its storage is empty: a disk is not mounted, or the data is lost. */
 export function hasLostAllStorage({ selected, machine, service, answers }: BeNode): boolean {
@@ -387,7 +390,7 @@ export function hasLostAllStorage({ selected, machine, service, answers }: BeNod
 }
 
 /** Whether no deploy has reached the node yet: it has neither a container nor data, and never was a member. */
-export function neverRan({ machine, service, container, row }: ClusterNode): boolean {
+export function wasNodeNeverDeployed({ machine, service, container, row }: ClusterNode): boolean {
   if (machine === null || container !== null || row !== null) return false;
   if (machine.by_hand.some(one => one.service === service.name)) return false;
   if (service.kind === 'fe') return machine.fe.meta === 'empty' && machine.fe.state.member === null;
@@ -419,11 +422,11 @@ export function clusterIdOf({ machine, service }: ClusterNode): string | null {
 }
 
 /** Whether the node has no data, or data of the cluster whose leader answers. */
-export const dataFitsCluster = ({ rows }: ClusterView, node: ClusterNode): boolean =>
+export const nodeDataMatchesClusterId = ({ rows }: ClusterView, node: ClusterNode): boolean =>
   [null, '', rows?.frontends[0]?.cluster_id].includes(clusterIdOf(node));
 
 /** Whether the FE is registered with another role than cluster.yaml declares. */
-export const roleDiffers = ({ row, service }: Pick<FeNode, 'row' | 'service'>): boolean =>
+export const frontendRoleDiffers = ({ row, service }: Pick<FeNode, 'row' | 'service'>): boolean =>
   row !== null && (row.role === 'OBSERVER') !== (service.role === 'observer');
 
 /** Returns the release in the node's row (`told`) and in its image tag (`tagged`); each is null if unknown. */

@@ -26,7 +26,7 @@ const WHOLE = /^[+-]?\d+$/;
 const FRACTION = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 
 /** Whether StarRocks shows the written value as `shown`: `true` for 1, 80 for 080, 5.0E-5 for 0.00005. */
-export function matchesShownValue(shown: string, written: string): boolean {
+export function confValueEqualsReportedValue(shown: string, written: string): boolean {
   if (shown === 'true' || shown === 'false') return String(parseConfBoolean(written)) === shown;
   if (WHOLE.test(shown) && WHOLE.test(written)) return BigInt(shown) === BigInt(written);
   // A BE prints six digits of a fraction.

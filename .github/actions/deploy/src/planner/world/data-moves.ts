@@ -1,7 +1,7 @@
 import type { BeService, FeService } from '#compiler/contract/cluster-json.ts';
 import type { ClusterNode } from './cluster-view.ts';
 import { isComputeService } from './placement.ts';
-import type { DataCopy, ObservedMachine } from './world.ts';
+import type { DataFolderCopy, ObservedMachine } from './world.ts';
 
 /** A data folder that is to move. Only the mount's source changes: the container sees no difference. */
 export interface DataMove {
@@ -25,7 +25,7 @@ export function pendingDataMoves(service: FeService | BeService, machine: Observ
   if (machine === null) return [];
   const mounts = mountsOf(service, machine);
   return dataFoldersOf(service).flatMap(({ container, host: to }) => {
-    const from = mounts === undefined ? dataCopyAt(machine, to)?.from : mounts[container];
+    const from = mounts === undefined ? findDataCopyByPath(machine, to)?.from : mounts[container];
     return from === undefined || from === to || machine.brought?.includes(to) === true ? [] : [{ from, to }];
   });
 }
@@ -46,11 +46,11 @@ export function foldersMovedByHand({ service, machine }: Pick<ClusterNode, 'serv
 export function mountedDataCopies(
   service: FeService | BeService,
   machine: ObservedMachine | null,
-): readonly DataCopy[] {
+): readonly DataFolderCopy[] {
   const mounts = machine === null ? undefined : mountsOf(service, machine);
   if (machine?.copies === undefined || mounts === undefined) return [];
   return dataFoldersOf(service).flatMap(({ container, host: to }) =>
-    mounts[container] === to ? (dataCopyAt(machine, to) ?? []) : [],
+    mounts[container] === to ? (findDataCopyByPath(machine, to) ?? []) : [],
   );
 }
 
@@ -58,10 +58,10 @@ export function mountedDataCopies(
  * Whether most of the BE's data has yet to be copied to a new folder, which is done while the BE still runs. False for
  * an FE, whose metadata is always small.
  */
-export const needsBulkCopy = ({ service, machine }: Pick<ClusterNode, 'service' | 'machine'>): boolean =>
+export const needsDataCopyBeforeRestart = ({ service, machine }: Pick<ClusterNode, 'service' | 'machine'>): boolean =>
   service.kind === 'be' &&
   machine !== null &&
-  pendingDataMoves(service, machine).some(({ to }) => (dataCopyAt(machine, to)?.state ?? 'begun') === 'begun');
+  pendingDataMoves(service, machine).some(({ to }) => (findDataCopyByPath(machine, to)?.state ?? 'begun') === 'begun');
 
-export const dataCopyAt = ({ copies = [] }: ObservedMachine, path: string): DataCopy | undefined =>
+export const findDataCopyByPath = ({ copies = [] }: ObservedMachine, path: string): DataFolderCopy | undefined =>
   copies.find(one => one.path === path);

@@ -2,7 +2,7 @@ import { parseDocument } from 'yaml';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { parseCompiledConf } from './conf-values.ts';
-import { liveSettingChanges } from './live-changes.ts';
+import { diffLiveSettings } from './live-changes.ts';
 import { nodeServicesOf } from './placement.ts';
 import { nodeKey } from './world.ts';
 
@@ -24,7 +24,7 @@ export const describeSettingChanges = (before: string, after: string): string =>
 /** Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which. */
 export function describeFileChanges(path: string, release: string, before: string, after: string): string {
   const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
-  const live = path.endsWith('.conf') ? liveSettingChanges(node, release, { before, after, changing: [] }) : {};
+  const live = path.endsWith('.conf') ? diffLiveSettings(node, release, { before, after, changing: [] }) : {};
   const [free, costly] = [true, false].map(isLive => {
     const part = (text: string) =>
       new Map([...parseCompiledConf(text, {})].filter(([name]) => name in live === isLive));

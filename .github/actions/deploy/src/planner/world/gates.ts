@@ -1,5 +1,5 @@
 import { joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
-import { blacklistingsOf, frontendsWithUnknownBlacklist } from './blacklists.ts';
+import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from './blacklists.ts';
 import {
   allBackends,
   allFrontends,
@@ -205,7 +205,7 @@ const blacklistClauses = (v: ClusterView, keys: readonly string[]): string =>
   blacklistedBackends(v)
     .filter(node => !keys.includes(node.key) && isNodeUp(node, v.memory))
     .map(node => {
-      const frontends = blacklistingsOf(v.world, node).map(({ frontend }) => frontend);
+      const frontends = blacklistEntriesForBackend(v.world, node).map(({ frontend }) => frontend);
       return `; ${node.key} is on the blacklist of ${joinWithAnd(frontends)}`;
     })
     .join('');
@@ -247,7 +247,7 @@ function othersHealthy(v: ClusterView, { nodes: keys }: Nodes): string | null {
  * Returns how many followers must be up to drop one. The leaving FE counts as a voter until the drop is in the journal,
  * so this is a majority of all voters, including that FE.
  */
-export const votesNeededForDrop = (v: ClusterView): number => majority(votingFrontendRows(v).length);
+export const votesNeededToDropFollower = (v: ClusterView): number => majority(votingFrontendRows(v).length);
 
 function frontendGone(v: ClusterView, { node: key }: OneNode): string | null {
   const node = allFrontends(v).find(candidate => candidate.key === key);
@@ -258,7 +258,7 @@ function frontendGone(v: ClusterView, { node: key }: OneNode): string | null {
   if (node.row.role === 'OBSERVER') return null;
   const others = votingFrontendRows(v).filter(row => row !== node.row);
   const left = others.filter(row => isFrontendRowUp(v, row)).length;
-  const needed = votesNeededForDrop(v);
+  const needed = votesNeededToDropFollower(v);
   return left >= needed
     ? null
     : `${left} of the other ${others.length} followers are up, but a majority needs ${needed}`;
@@ -293,16 +293,17 @@ function backendsWithout(v: ClusterView, { nodes: keys }: Nodes): string | null 
 const gigabytes = (bytes: number): string => `${(bytes / 1024 ** 3).toFixed(1)} GB`;
 
 /** Returns how much data the BE has; null if its row does not show that. */
-export const backendDataBytes = ({ raw }: BackendRow): number | null => parseShownBytes(raw['DataUsedCapacity'] ?? '');
+export const backendDataBytes = ({ raw }: BackendRow): number | null =>
+  parseStarRocksByteSize(raw['DataUsedCapacity'] ?? '');
 
 /** Adds up a size column of SHOW BACKENDS for these BEs, in bytes; null if one of them lacks the value. */
 function sum(nodes: readonly BeNode[], column: string): number | null {
-  const sizes = nodes.map(({ row }) => parseShownBytes(row?.raw[column] ?? ''));
+  const sizes = nodes.map(({ row }) => parseStarRocksByteSize(row?.raw[column] ?? ''));
   return sizes.reduce<number | null>((all, size) => (all === null || size === null ? null : all + size), 0);
 }
 
 /** Reads `76.209 GB` as StarRocks prints it (DebugUtil.getByteUint). */
-export function parseShownBytes(text: string): number | null {
+export function parseStarRocksByteSize(text: string): number | null {
   const [, number, unit = ''] = /^([\d.]+) ?(B|KB|MB|GB|TB|PB)$/.exec(text) ?? [];
   return number === undefined ? null : Number(number) * 1024 ** ['B', 'KB', 'MB', 'GB', 'TB', 'PB'].indexOf(unit);
 }

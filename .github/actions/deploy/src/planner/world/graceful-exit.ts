@@ -1,5 +1,5 @@
 import { isAtLeast } from '#compiler/releases/compare.ts';
-import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
+import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -8,7 +8,7 @@ import {
   isNodeUp,
   observedReleases,
 } from './cluster-view.ts';
-import { nodeStatement, type Operation, stopsService } from './operation.ts';
+import { type Operation, sqlOperationForNode, stopsService } from './operation.ts';
 
 /**
  * Returns the operations that stop this FE, changed so that no client is cut off: the FE finishes its queries, and a
@@ -18,7 +18,7 @@ export function withGracefulExit(v: ClusterView, node: FeNode, operations: reado
   const leads = node.row?.role === 'LEADER';
   if (
     isNodeDown(node) ||
-    !runsReleaseAtLeast(node, leads ? FIRST_RELEASE_WITH.leaderDrains : FIRST_RELEASE_WITH.followerDrains)
+    !runsReleaseAtLeast(node, leads ? FIRST_RELEASE_BY_FEATURE.leaderDrains : FIRST_RELEASE_BY_FEATURE.followerDrains)
   )
     return operations;
   return [
@@ -29,9 +29,9 @@ export function withGracefulExit(v: ClusterView, node: FeNode, operations: reado
 
 /** Returns the statement with which this FE hands its leadership over; [] if it does not lead, or cannot do that. */
 export function leaderTransferOperations(v: ClusterView, node: FeNode): readonly Operation[] {
-  if (node.row?.role !== 'LEADER' || !runsReleaseAtLeast(node, FIRST_RELEASE_WITH.transferLeader)) return [];
+  if (node.row?.role !== 'LEADER' || !runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.transferLeader)) return [];
   const next = v.frontends.find(one => canLead(v, one));
-  return next === undefined ? [] : [nodeStatement(next, 'transferLeader')];
+  return next === undefined ? [] : [sqlOperationForNode(next, 'transferLeader')];
 }
 
 /**

@@ -1,31 +1,34 @@
-import { isNameAddress } from '#compiler/contract/address.ts';
+import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import {
   allFrontends,
   type BeNode,
   type ClusterNode,
   type ClusterView,
-  dataFitsCluster,
   type FeNode,
   isComputeNode,
+  nodeDataMatchesClusterId,
   undeclaredBackendMembers,
 } from './cluster-view.ts';
 import { memoize } from './memoize.ts';
-import { backendPlacementOf, isComputeService, placementsOf } from './placement.ts';
+import { backendPlacementOf, isComputeService, servicePlacementsOf } from './placement.ts';
 import { memberEndpoint, nodeKindOfMember, renameHostSql } from './rows.ts';
-import { type BackendRow, type ClusterRows, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './world.ts';
+import { type BackendRow, type ClusterStatusRows, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './world.ts';
 
 /** Returns the IP of an address or host name, as a machine of the cluster resolves it; undefined if unknown. */
-const resolvedIpOf = ({ names = {} }: Pick<ClusterRows, 'names'>, address: string): string | undefined =>
-  isNameAddress(address) ? names[address] : address.replace(IPV4_MAPPED_PREFIX, '');
+const resolvedIpOf = ({ names = {} }: Pick<ClusterStatusRows, 'names'>, address: string): string | undefined =>
+  isHostNameRatherThanIp(address) ? names[address] : address.replace(IPV4_MAPPED_PREFIX, '');
 
 /**
  * Rewrites the rows of BEs to the addresses that cluster.yaml has for their machines. StarRocks lets people register a
  * running BE under another name of its machine, and it stays the same BE with the same data. That is not true of an FE,
  * which starts only in the mode (IP or FQDN) in which it is registered.
  */
-export function withDeclaredAddresses(rows: ClusterRows, hosts: readonly CompiledHost[]): ClusterRows {
-  const places = placementsOf(hosts);
+export function withBackendAddressesFromConfig(
+  rows: ClusterStatusRows,
+  hosts: readonly CompiledHost[],
+): ClusterStatusRows {
+  const places = servicePlacementsOf(hosts);
   const isTaken = (host: string, port: number) => rows.backends.some(row => isBackendAt(row, { host, port }));
   const backends = rows.backends.map((row): BackendRow => {
     const { host: registered, heartbeat_port: port } = row;
@@ -49,10 +52,9 @@ export function withDeclaredAddresses(rows: ClusterRows, hosts: readonly Compile
 type Address = Parameters<typeof isBackendAt>[1];
 
 /** Returns the statement with the name by which StarRocks knows the BE. */
-export function withRegisteredAddress<S extends { readonly kind: string; readonly node?: Address } & Partial<Address>>(
-  statement: S,
-  { backends }: Pick<ClusterRows, 'backends'>,
-): S {
+export function statementWithRegisteredAddress<
+  S extends { readonly kind: string; readonly node?: Address } & Partial<Address>,
+>(statement: S, { backends }: Pick<ClusterStatusRows, 'backends'>): S {
   const nameOf = (one: Address): string => backends.find(row => isBackendAt(row, one))?.registered ?? one.host;
   const { node, host, port } = statement;
   if (node !== undefined) return { ...statement, node: { ...node, host: nameOf(node) } };
@@ -63,7 +65,7 @@ export function withRegisteredAddress<S extends { readonly kind: string; readonl
  * A node that StarRocks has registered under a host name, while cluster.yaml declares it by address. StarRocks'
  * documentation tells people how to rename the nodes of a running cluster in this way.
  */
-export interface RenamedMember {
+export interface MemberRegisteredByHostName {
   readonly row: FrontendRow | BackendRow;
   /** The declared nodes that the row may belong to: just one if its name resolves, or if only one node lacks a row. */
   readonly nodes: readonly ClusterNode[];
@@ -74,7 +76,7 @@ export interface RenamedMember {
 }
 
 /** Returns the rows of declared nodes that are registered under a host name. */
-export const renamedMembers = memoize((v: ClusterView): readonly RenamedMember[] => {
+export const membersRegisteredByHostName = memoize((v: ClusterView): readonly MemberRegisteredByHostName[] => {
   const { rows } = v;
   if (rows === null) return [];
   const own = new Set<object | null>(allFrontends(v).map(node => node.row));
@@ -107,9 +109,9 @@ export const renamedMembers = memoize((v: ClusterView): readonly RenamedMember[]
 
 /** Whether the row or cluster.yaml uses host names. Only then can two different addresses mean the same machine. */
 const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | BackendRow): boolean =>
-  isNameAddress(host) || isNameAddress(desired.master_host);
+  isHostNameRatherThanIp(host) || isHostNameRatherThanIp(desired.master_host);
 
-type Claim = Pick<RenamedMember, 'row' | 'nodes'>;
+type Claim = Pick<MemberRegisteredByHostName, 'row' | 'nodes'>;
 
 /** Returns the address of the row's machine: the one in cluster.yaml if exactly one node fits, else the row's own. */
 export const machineAddressOfMember = ({ row, nodes: [first, ...more] }: Claim): string =>
@@ -131,10 +133,10 @@ function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | Ba
   const { machine, service } = node;
   if (machine === null) return true;
   const isThere = node.container !== null || machine.by_hand.some(one => one.service === service.name);
-  return isThere && dataFitsCluster(v, node) && !(row.alive && node.answers === false);
+  return isThere && nodeDataMatchesClusterId(v, node) && !(row.alive && node.answers === false);
 }
 
-const formOf = ({ host }: FrontendRow | BackendRow): string => (isNameAddress(host) ? 'a name' : 'an address');
+const formOf = ({ host }: FrontendRow | BackendRow): string => (isHostNameRatherThanIp(host) ? 'a name' : 'an address');
 
 /**
  * Whether StarRocks can change the address of this node. It cannot for compute nodes, observers, or the BEs of a
@@ -143,7 +145,11 @@ const formOf = ({ host }: FrontendRow | BackendRow): string => (isNameAddress(ho
 const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
   'edit_log_port' in row ? row.role !== 'OBSERVER' : row.computes !== true && desired.shared_data === undefined;
 
-function textOf(v: ClusterView, claim: Claim, isCertain: boolean): Pick<RenamedMember, 'message' | 'hint'> {
+function textOf(
+  v: ClusterView,
+  claim: Claim,
+  isCertain: boolean,
+): Pick<MemberRegisteredByHostName, 'message' | 'hint'> {
   const { row, nodes } = claim;
   const hosts = nodes.map(node => node.host.address).join(' or ');
   if (isCertain) {

@@ -1,15 +1,15 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
-import { isContainerDigestCurrent, type KnownDigests } from '#compiler/emit/kept-digests.ts';
+import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
+import { isContainerDigestCurrent, type RecordedDigestsByService } from '#compiler/emit/kept-digests.ts';
 import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { digestInputsFromHostFolder } from '#compiler/emit/service-digest.ts';
 import { beEnvPrefix } from '#compiler/emit/service-folders.ts';
 import { confValueKind } from '#compiler/releases/known-settings.ts';
-import { type FeOrBe, isLiveSetting, settingDefault } from '#compiler/releases/live-settings.ts';
+import { type FeOrBe, settingDefault, takesEffectWithoutRestart } from '#compiler/releases/live-settings.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { parseCompiledConf, parseConfBoolean, toConfSyntax } from './conf-values.ts';
-import { nodeServicesOf, placementsOf } from './placement.ts';
-import { containerAt, type LiveChange, type MemoryChange, nodeKey, type World } from './world.ts';
+import { nodeServicesOf, servicePlacementsOf } from './placement.ts';
+import { findNodeContainer, type LiveSettingChange, type MemoryChange, nodeKey, type World } from './world.ts';
 
 /** Returns the text of a machine's file; undefined if there is none or it is not known. */
 export type MachineFileReader = (address: string, path: string) => string | undefined;
@@ -20,27 +20,27 @@ export type MachineFileReader = (address: string, path: string) => string | unde
  * @param of.now reads the files that the nodes started with, or have taken live since
  * @param of.known digests that earlier releases of this program computed
  */
-export function findLiveChanges(
+export function findLiveSettingChanges(
   desired: ClusterJson,
   {
     wanted,
     now,
     known,
-  }: { readonly wanted: MachineFileReader; readonly now: MachineFileReader; readonly known: KnownDigests },
+  }: { readonly wanted: MachineFileReader; readonly now: MachineFileReader; readonly known: RecordedDigestsByService },
   world: Pick<World, 'hosts'>,
-): Readonly<Record<string, LiveChange>> {
+): Readonly<Record<string, LiveSettingChange>> {
   const { hosts, version } = desired;
   const shared = new RenderCache();
-  const found: Record<string, LiveChange> = {};
+  const found: Record<string, LiveSettingChange> = {};
   for (const host of hosts) {
     for (const { name, kind, digest } of nodeServicesOf(host)) {
       const key = nodeKey(host.address, name);
-      const { digest: from, changing = [] } = containerAt(world.hosts, key) ?? {};
+      const { digest: from, changing = [] } = findNodeContainer(world.hosts, key) ?? {};
       const path = confPath(host, name);
       const [before, after] = [now(host.address, path), wanted(host.address, path)];
       if (from === undefined || before === undefined || after === undefined) continue;
       if (from === digest && changing.length === 0) continue;
-      const settings = liveSettingChanges(kind, version, { before, after, changing });
+      const settings = diffLiveSettings(kind, version, { before, after, changing });
       const names = new Set(Object.keys(settings));
       if (names.size === 0) continue;
       const texts = new Map(host.files.map(file => [file.path, wanted(host.address, file.path) ?? '']));
@@ -53,7 +53,7 @@ export function findLiveChanges(
         found[key] = { from, to: digest, path, settings };
     }
   }
-  const isForAll = sharedFeSettingPredicate(desired, wanted);
+  const isForAll = sameOnAllFrontendsPredicate(desired, wanted);
   return Object.fromEntries(
     Object.entries(found).filter(
       ([key, { settings }]) => !key.endsWith('/starrocks-fe') || Object.entries(settings).every(isForAll),
@@ -68,7 +68,7 @@ export const confPath = ({ files }: CompiledHost, name: string): string =>
  * Returns a test of whether cluster.yaml gives a setting this value on every FE. StarRocks sets a value on all FEs at
  * once, so a single FE that must keep another value rules a live change out.
  */
-export function sharedFeSettingPredicate(
+export function sameOnAllFrontendsPredicate(
   { hosts, version }: ClusterJson,
   wanted: MachineFileReader,
 ): (setting: readonly [name: string, value: string]) => boolean {
@@ -83,7 +83,7 @@ export function sharedFeSettingPredicate(
  * Returns the settings that differ and that a running node can take over.
  * @param of.changing settings that a killed run may have changed in the process, whatever its conf file says
  */
-export function liveSettingChanges(
+export function diffLiveSettings(
   node: FeOrBe,
   release: string,
   {
@@ -97,7 +97,9 @@ export function liveSettingChanges(
   const names = [...new Set([...differing, ...changing])];
   return Object.fromEntries(
     names.flatMap(name => {
-      const value = holdsSecret(name, was.get(name) ?? '') ? null : liveSettingValue(node, name, is.get(name), release);
+      const value = holdsSecret(name, was.get(name) ?? '')
+        ? null
+        : valueForLiveSettingChange(node, name, is.get(name), release);
       return value === null ? [] : [[name, value] as const];
     }),
   );
@@ -107,13 +109,13 @@ export function liveSettingChanges(
  * Returns the value that a running node is to get for a line of its conf file; null if that line needs a restart.
  * @param written undefined without a line, which means the default
  */
-export const liveSettingValue = (
+export const valueForLiveSettingChange = (
   node: FeOrBe,
   name: string,
   written: string | undefined,
   release: string,
 ): string | null =>
-  holdsSecret(name, written ?? '') || !isLiveSetting(node, name, release)
+  holdsSecret(name, written ?? '') || !takesEffectWithoutRestart(node, name, release)
     ? null
     : shownAs(node, name, written, release);
 
@@ -141,9 +143,9 @@ function shownAs(node: FeOrBe, name: string, written: string | undefined, releas
  */
 function withOld(text: string, old: string, names: ReadonlySet<string>): string {
   const isOne = (line: string): boolean => names.has(/^\s*([\w.]+)\s*=/.exec(line)?.[1] ?? '');
-  const [above = '', below = ''] = text.split(`\n${USER_LINES_HEADING}\n`);
+  const [above = '', below = ''] = text.split(`\n${USER_CONF_SECTION_HEADING}\n`);
   const lines = [...below.split('\n').filter(line => line !== '' && !isOne(line)), ...old.split('\n').filter(isOne)];
-  return lines.length === 0 ? above : [above, USER_LINES_HEADING, ...lines, ''].join('\n');
+  return lines.length === 0 ? above : [above, USER_CONF_SECTION_HEADING, ...lines, ''].join('\n');
 }
 
 type Service = FeService | BeService;
@@ -155,7 +157,7 @@ interface Sources {
   /** Returns the limit of the container that runs, in bytes; 0 for none. */
   readonly limitNow: (address: string, service: Service) => number;
   /** Digests that earlier releases of this program computed. */
-  readonly known: KnownDigests;
+  readonly known: RecordedDigestsByService;
 }
 
 const variableOf = (service: Service): string =>
@@ -182,10 +184,10 @@ export function findMemoryChanges(
 ): Readonly<Record<string, MemoryChange>> {
   const shared = new RenderCache();
   const found: Record<string, MemoryChange> = {};
-  for (const { host, service, key } of placementsOf(hosts).all) {
+  for (const { host, service, key } of servicePlacementsOf(hosts).all) {
     const { address } = host;
     const { name, digest } = service;
-    const from = containerAt(world.hosts, key)?.digest;
+    const from = findNodeContainer(world.hosts, key)?.digest;
     if (from === undefined || from === digest) continue;
     const env = wanted(address, '.env') ?? '';
     const [before, after] = [limitNow(address, service), memoryLimitInEnv(env, service)];

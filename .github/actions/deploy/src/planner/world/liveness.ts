@@ -1,5 +1,5 @@
 import { memoize } from './memoize.ts';
-import type { Known } from './world.ts';
+import type { KnownOrUnknown } from './world.ts';
 
 /** The heartbeat columns of a row. */
 interface Beat {
@@ -59,7 +59,7 @@ export const hasHeartbeatSince = (
  * @param started ISO 8601
  * @param shown the start time in the row, in whole seconds
  */
-export const isRestartUnreported = (started: string, shown: string | null): boolean =>
+export const isRestartUnseenByLeader = (started: string, shown: string | null): boolean =>
   shown !== null && Date.parse(started) - parseStarRocksTime(shown) > 1000;
 
 /**
@@ -72,7 +72,7 @@ export const parseStarRocksTime = (time: string): number => Date.parse(`${time.r
  * The node gave no answer within the time limit. That does not prove that it is down: while a machine is off, running
  * FEs accept no session for 40 s (seen). Like every unknown fact, it never permits a stop.
  */
-type TimedOutAnswer = Known<never> & { readonly known: false; readonly slow: true };
+type TimedOutAnswer = KnownOrUnknown<never> & { readonly known: false; readonly slow: true };
 
 export const timedOutAnswer = (limitMs: number): TimedOutAnswer => ({
   known: false,
@@ -80,5 +80,5 @@ export const timedOutAnswer = (limitMs: number): TimedOutAnswer => ({
   slow: true,
 });
 
-export const isTimedOutAnswer = (answer: Known<unknown> | undefined): answer is TimedOutAnswer =>
+export const isTimedOutAnswer = (answer: KnownOrUnknown<unknown> | undefined): answer is TimedOutAnswer =>
   answer !== undefined && 'slow' in answer;

@@ -1,8 +1,8 @@
 import {
+  AUXILIARY_SERVICE_DATA_FOLDERS,
   type ClusterJson,
   type CompiledHost,
   type ServiceName,
-  TOOL_DATA_FOLDERS,
 } from '#compiler/contract/cluster-json.ts';
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './data-moves.ts';
@@ -12,7 +12,7 @@ import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './place
 import {
   type BeData,
   type Container,
-  type DataCopy,
+  type DataFolderCopy,
   nodeKey,
   type ObservedMachine,
   type UpgradeSettings,
@@ -97,7 +97,7 @@ export const machineOperations = {
       if (service === undefined) return moved;
       const mounts =
         'data' in service
-          ? { [TOOL_DATA_FOLDERS[service.kind]]: service.data }
+          ? { [AUXILIARY_SERVICE_DATA_FOLDERS[service.kind]]: service.data }
           : Object.fromEntries(service.folders.map(folder => [folder.container, folder.host]));
       const { image } = service;
       return withNewContainer(moved, { service: name, digest, image, mounts, ...STARTED });
@@ -312,7 +312,7 @@ export const machineOperations = {
     between: (machine, { service, folders }) => [withCopies(withStoppedContainer(machine, service), folders, 'begun')],
   }),
   /** Rename the old data folders in place. The node must already work with the copies. */
-  leaveData: kind<OnService & { readonly copies: readonly Pick<DataCopy, 'path' | 'aside'>[] }>({
+  leaveData: kind<OnService & { readonly copies: readonly Pick<DataFolderCopy, 'path' | 'aside'>[] }>({
     text: 'renaming the old data folders of',
     after: (machine, { copies: left }) => {
       const { copies = [], ...rest } = machine;
@@ -354,7 +354,7 @@ export type MachineOperation = {
     (Kinds[Kind] extends MachineOperationKind<infer Fields> ? Fields : never);
 }[keyof Kinds];
 
-export const machineOperationKind = (operation: MachineOperation): MachineOperationKind<MachineOperation> =>
+export const machineOperationDefinition = (operation: MachineOperation): MachineOperationKind<MachineOperation> =>
   machineOperations[operation.kind] as MachineOperationKind<MachineOperation>;
 
 const NO_DATA: BeData = { storage: 'empty', cluster_id: null, member: null };
@@ -393,11 +393,11 @@ function withPaths(
 function withCopies(
   machine: ObservedMachine,
   folders: readonly DataMove[],
-  state: DataCopy['state'],
+  state: DataFolderCopy['state'],
   tablets?: number,
 ): ObservedMachine {
   const { copies = [] } = machine;
-  const made = folders.map(({ from, to: path }): DataCopy => {
+  const made = folders.map(({ from, to: path }): DataFolderCopy => {
     const before = copies.find(one => one.path === path);
     return { ...before, path, from, aside: `${from}.moved`, state, ...(tablets !== undefined && { tablets }) };
   });

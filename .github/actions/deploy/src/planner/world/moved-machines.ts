@@ -3,17 +3,17 @@ import {
   type BeNode,
   type ClusterNode,
   type ClusterView,
-  dataFitsCluster,
   type FeNode,
   isComputeNode,
   isFrontend,
   isSelectedAndReachable,
+  nodeDataMatchesClusterId,
 } from './cluster-view.ts';
-import { renamedMembers } from './host-names.ts';
+import { membersRegisteredByHostName } from './host-names.ts';
 import { missesHeartbeats, newestHeartbeat } from './liveness.ts';
 import { memoize } from './memoize.ts';
-import { backendPlacementOf, nodeServicesOf, placementsOf } from './placement.ts';
-import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, machineAt, type World } from './world.ts';
+import { backendPlacementOf, nodeServicesOf, servicePlacementsOf } from './placement.ts';
+import { type BackendRow, type FrontendRow, findReachedMachine, IPV4_MAPPED_PREFIX, type World } from './world.ts';
 
 /**
  * Returns the address in the service's env file on the machine, which is the address at its last start; null if that is
@@ -36,7 +36,7 @@ export function formerAddress({
 /** Whether the machine that had this address has another one now. */
 export const hasNewAddress = (hosts: readonly CompiledHost[], world: Pick<World, 'hosts'>, from: string): boolean =>
   hosts.some(host => {
-    const machine = machineAt(world.hosts, host.address) ?? null;
+    const machine = findReachedMachine(world.hosts, host.address) ?? null;
     return nodeServicesOf(host).some(service => formerAddress({ machine, service, host }) === from);
   });
 
@@ -78,7 +78,10 @@ export interface MovedBackend {
 /** Returns the BEs whose machine has a new address that StarRocks must be given, so that they keep their tablets. */
 export const movedBackends = memoize((v: ClusterView): readonly MovedBackend[] => {
   const found = movedNodes(v).flatMap(({ node, row }) =>
-    !isFrontend(node) && isSelectedAndReachable(node) && hasTabletsToKeep(v, node) && !hasRecentHeartbeat(v, row)
+    !isFrontend(node) &&
+    isSelectedAndReachable(node) &&
+    mustKeepTabletsOnReaddress(v, node) &&
+    !hasRecentHeartbeat(v, row)
       ? [{ node, from: row.host }]
       : [],
   );
@@ -105,12 +108,12 @@ const at = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
  * Returns the SHOW BACKENDS rows that may be this BE under an old address: dead BEs on machines that were not reached.
  * Returns [] unless the BE has data of this cluster, is not registered, and has no old address in its files.
  */
-export function possibleFormerRegistrations(v: ClusterView, node: BeNode): readonly BackendRow[] {
+export function possibleOldBackendRows(v: ClusterView, node: BeNode): readonly BackendRow[] {
   const data = node.machine?.be[node.service.name];
-  if (node.row !== null || formerAddress(node) !== null || !hasTabletsToKeep(v, node)) return [];
+  if (node.row !== null || formerAddress(node) !== null || !mustKeepTabletsOnReaddress(v, node)) return [];
   if (data === undefined || data.storage === 'empty' || data.member === null) return [];
-  const declared = placementsOf(v.desired.hosts);
-  const named = new Set<BackendRow | FrontendRow>(renamedMembers(v).map(({ row }) => row));
+  const declared = servicePlacementsOf(v.desired.hosts);
+  const named = new Set<BackendRow | FrontendRow>(membersRegisteredByHostName(v).map(({ row }) => row));
   return (v.rows?.backends ?? []).filter(
     row =>
       !named.has(row) &&
@@ -127,5 +130,5 @@ export function possibleFormerRegistrations(v: ClusterView, node: BeNode): reado
  * Whether the BE has tablets that must survive a change of address. False for compute nodes and on object storage:
  * there is no data to lose, and StarRocks changes no address there.
  */
-export const hasTabletsToKeep = (v: ClusterView, node: BeNode): boolean =>
-  !isComputeNode(node) && v.desired.shared_data === undefined && dataFitsCluster(v, node);
+export const mustKeepTabletsOnReaddress = (v: ClusterView, node: BeNode): boolean =>
+  !isComputeNode(node) && v.desired.shared_data === undefined && nodeDataMatchesClusterId(v, node);

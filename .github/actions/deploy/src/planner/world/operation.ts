@@ -1,13 +1,13 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { updateMachine } from './build-world.ts';
-import { settingValueKeys } from './by-sql/settings.ts';
+import { settingAssignmentKeys } from './by-sql/settings.ts';
 import { worldAfterHeartbeats } from './cluster-model.ts';
-import { type MutableRunMemory, metadataImagesByFrontend } from './cluster-view.ts';
+import { type MutableRunProgress, metadataImagesByFrontend } from './cluster-view.ts';
 import type { SafetyGate } from './gates.ts';
-import { type MachineOperation, machineOperationKind } from './machine-operations.ts';
-import { nodeIdentity, type Placement } from './placement.ts';
-import { withoutEndedProcesses } from './setting-drift.ts';
-import { type BlacklistStatement, type SqlStatement, statementKind } from './sql-operations.ts';
+import { type MachineOperation, machineOperationDefinition } from './machine-operations.ts';
+import { nodeHostAndPort, type ServicePlacement } from './placement.ts';
+import { forgetDriftOfStoppedNodes } from './setting-drift.ts';
+import { type BlacklistStatement, type SqlStatement, sqlStatementDefinition } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 
 /** One action of a run: an operation on a machine (machine-operations.ts), or an SQL statement (sql-operations.ts). */
@@ -19,36 +19,36 @@ type PlainKind = Exclude<
   'moveBackend' | 'setLocation' | BlacklistStatement['kind']
 >;
 
-export const nodeStatement = (node: Pick<Placement, 'host' | 'service'>, kind: PlainKind): Operation => ({
+export const sqlOperationForNode = (node: Pick<ServicePlacement, 'host' | 'service'>, kind: PlainKind): Operation => ({
   kind: 'sql',
-  statement: { kind, ...nodeIdentity(node) },
+  statement: { kind, ...nodeHostAndPort(node) },
 });
 
 /** Returns a phrase such as `starting starrocks-be` or `adding the follower 10.0.0.3`, for "in the middle of …". */
 export function operationText(operation: Operation): string {
   const [{ text }, about] =
     operation.kind === 'sql'
-      ? [statementKind(operation.statement), operation.statement]
-      : [machineOperationKind(operation), operation];
+      ? [sqlStatementDefinition(operation.statement), operation.statement]
+      : [machineOperationDefinition(operation), operation];
   return `${text} ${'service' in about ? about.service : 'port' in about ? about.host : ''}`.trimEnd();
 }
 
 /** Returns the safety checks that must pass right before these operations, in any step that contains them. */
 export const gatesOfOperations = (operations: readonly Operation[]): readonly SafetyGate[] =>
   operations.flatMap(operation => {
-    const gate = operation.kind === 'sql' ? undefined : machineOperationKind(operation).gate?.(operation);
+    const gate = operation.kind === 'sql' ? undefined : machineOperationDefinition(operation).gate?.(operation);
     return gate ?? [];
   });
 
 /** Whether a later run can safely repeat the operation after a broken connection. */
 export const isRepeatable = (operation: Operation): boolean =>
-  operation.kind === 'sql' || machineOperationKind(operation).repeatable !== false;
+  operation.kind === 'sql' || machineOperationDefinition(operation).repeatable !== false;
 
 type Stopping = Extract<Operation, { readonly graceful?: true }>;
 
 /** Whether the operation stops a service, even if only for a moment. */
 export const stopsService = (operation: Operation): operation is Stopping =>
-  operation.kind !== 'sql' && machineOperationKind(operation).stops === true;
+  operation.kind !== 'sql' && machineOperationDefinition(operation).stops === true;
 
 /** Returns the service that the operation stops, even if only for a moment; null if it stops none. */
 export const serviceStoppedBy = (
@@ -57,14 +57,14 @@ export const serviceStoppedBy = (
   stopsService(operation) ? { service: 'starrocks-fe', ...operation } : null;
 
 /** Returns the world right after the operation. `worldAfterHeartbeats` adds how the cluster reacts. */
-export function afterOperation(operation: Operation, desired: ClusterJson, world: World): World {
+export function worldAfterOperation(operation: Operation, desired: ClusterJson, world: World): World {
   if (operation.kind === 'sql') {
     const { statement } = operation;
-    return world.cluster.known ? statementKind(statement).after(world, statement, desired) : world;
+    return world.cluster.known ? sqlStatementDefinition(statement).after(world, statement, desired) : world;
   }
-  const { after } = machineOperationKind(operation);
+  const { after } = machineOperationDefinition(operation);
   const stopped = serviceStoppedBy(operation);
-  const changed = withoutEndedProcesses(
+  const changed = forgetDriftOfStoppedNodes(
     updateMachine(world, operation.host, machine => after(machine, operation, desired)),
     key => stopped !== null && key === nodeKey(stopped.host, stopped.service),
   );
@@ -77,16 +77,16 @@ export function afterOperation(operation: Operation, desired: ClusterJson, world
 }
 
 /** Returns the world after all operations and the cluster's reaction. Updates `memory` as a live run would. */
-export function afterOperations(
+export function worldAfterOperations(
   operations: readonly Operation[],
   desired: ClusterJson,
   world: World,
-  memory: MutableRunMemory,
+  memory: MutableRunProgress,
 ): World {
   let at = world;
   for (const operation of operations) {
-    rememberOperation(memory, operation, at);
-    at = afterOperation(operation, desired, at);
+    recordOperationInRunProgress(memory, operation, at);
+    at = worldAfterOperation(operation, desired, at);
   }
   return worldAfterHeartbeats(desired, at);
 }
@@ -100,14 +100,14 @@ export interface OperationOutcomes {
 }
 
 export function operationOutcomes(operation: Operation, desired: ClusterJson, world: World): OperationOutcomes {
-  const done = worldAfterHeartbeats(desired, afterOperation(operation, desired, world));
+  const done = worldAfterHeartbeats(desired, worldAfterOperation(operation, desired, world));
   if (operation.kind === 'sql') {
     const { statement } = operation;
-    return { done, cutOff: [world, ...(statementKind(statement).between?.(world, statement) ?? [])] };
+    return { done, cutOff: [world, ...(sqlStatementDefinition(statement).between?.(world, statement) ?? [])] };
   }
   const machine = world.hosts[operation.host];
   if (machine?.known !== true) return { done, cutOff: [world] };
-  const between = machineOperationKind(operation).between?.(machine.value, operation, desired) ?? [];
+  const between = machineOperationDefinition(operation).between?.(machine.value, operation, desired) ?? [];
   const worlds = between.map(one =>
     worldAfterHeartbeats(
       desired,
@@ -121,7 +121,7 @@ export function operationOutcomes(operation: Operation, desired: ClusterJson, wo
  * Records in the run's memory the effects of the operation that the world does not show.
  * @param world right before the operation
  */
-export function rememberOperation(memory: MutableRunMemory, operation: Operation, world: World): void {
+export function recordOperationInRunProgress(memory: MutableRunProgress, operation: Operation, world: World): void {
   const { rebooting = [] } = memory;
   // Mark the node as started by this run. Simulated rows have no real start time, so none is saved for comparison.
   if (operation.kind === 'restart') memory.started[nodeKey(operation.host, operation.service)] = { start_time: null };
@@ -132,5 +132,5 @@ export function rememberOperation(memory: MutableRunMemory, operation: Operation
   if (statement.kind === 'createImage')
     memory.images = { ...memory.images, [statement.when]: metadataImagesByFrontend(world) };
   if (statement.kind === 'setSettings' && statement.trial)
-    memory.tried = [...(memory.tried ?? []), ...settingValueKeys(statement)];
+    memory.tried = [...(memory.tried ?? []), ...settingAssignmentKeys(statement)];
 }

@@ -1,25 +1,31 @@
 import { hostPort } from '#compiler/contract/address.ts';
-import type { BeService, CompiledHost, FeService, ToolName, ToolService } from '#compiler/contract/cluster-json.ts';
-import { toolKinds, toolServiceName } from '#compiler/monitoring/tool-kinds.ts';
+import type {
+  AuxiliaryService,
+  AuxiliaryServiceName,
+  BeService,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
+import { auxiliaryServiceKinds, auxiliaryServiceName } from '#compiler/monitoring/tool-kinds.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { memoize } from './memoize.ts';
 import { type BackendRow, type Container, nodeKey } from './world.ts';
 
 /** A declared service and its host, whether or not the service exists yet. */
-export interface Placement<S extends FeService | BeService | ToolService = FeService | BeService> {
+export interface ServicePlacement<S extends FeService | BeService | AuxiliaryService = FeService | BeService> {
   readonly host: CompiledHost;
   readonly service: S;
   readonly key: string;
 }
 
-export interface Placements {
-  readonly frontends: readonly Placement<FeService>[];
-  readonly backends: readonly Placement<BeService>[];
+export interface ServicePlacements {
+  readonly frontends: readonly ServicePlacement<FeService>[];
+  readonly backends: readonly ServicePlacement<BeService>[];
   /** FEs and BEs. */
-  readonly all: readonly Placement[];
-  readonly tools: readonly Placement<ToolService>[];
-  readonly frontendsOf: ByHost<Placement<FeService>>;
-  readonly backendsOf: ByHost<Placement<BeService>>;
+  readonly all: readonly ServicePlacement[];
+  readonly tools: readonly ServicePlacement<AuxiliaryService>[];
+  readonly frontendsOf: ByHost<ServicePlacement<FeService>>;
+  readonly backendsOf: ByHost<ServicePlacement<BeService>>;
 }
 
 export type ByHost<T> = ReadonlyMap<string, readonly T[]>;
@@ -32,22 +38,22 @@ export const nodeServicesOf = ({ fe, be }: CompiledHost): readonly (FeService | 
 export const hasNoNodes = (host: CompiledHost): boolean => nodeServicesOf(host).length === 0;
 
 /** Returns the host's FE and BEs, followed by its proxy and monitoring services. */
-export const allServicesOf = (host: CompiledHost): readonly (FeService | BeService | ToolService)[] => [
+export const allServicesOf = (host: CompiledHost): readonly (FeService | BeService | AuxiliaryService)[] => [
   ...nodeServicesOf(host),
   ...(host.tools ?? []),
 ];
 
-const TOOLS: ReadonlySet<string> = new Set(toolKinds.map(toolServiceName));
+const TOOLS: ReadonlySet<string> = new Set(auxiliaryServiceKinds.map(auxiliaryServiceName));
 
-export const isTool = (service: string): service is ToolName => TOOLS.has(service);
+export const isProxyOrMonitoringService = (service: string): service is AuxiliaryServiceName => TOOLS.has(service);
 
 /** Whether the service is HAProxy or keepalived, through which clients reach the cluster. */
 export const isProxy = (service: string): boolean => service === 'starrocks-haproxy' || service === KEEPALIVED;
 
-export const KEEPALIVED = toolServiceName('keepalived');
+export const KEEPALIVED = auxiliaryServiceName('keepalived');
 
 /** Returns every port that a service opens, by StarRocks' name for it. */
-export const openedPorts = (service: FeService | BeService | ToolService): Readonly<Record<string, number>> =>
+export const openedPorts = (service: FeService | BeService | AuxiliaryService): Readonly<Record<string, number>> =>
   'ports' in service
     ? { ...service.ports, ...service.conf_ports }
     : {
@@ -60,14 +66,14 @@ export const portsOfHost = (host: CompiledHost): number[] =>
   [...new Set(allServicesOf(host).flatMap(service => Object.values(openedPorts(service))))].sort((a, b) => a - b);
 
 /** The address and port by which the cluster knows the node. */
-export const nodeIdentity = ({ host, service }: Pick<Placement, 'host' | 'service'>) => ({
+export const nodeHostAndPort = ({ host, service }: Pick<ServicePlacement, 'host' | 'service'>) => ({
   host: host.address,
   port: service.kind === 'fe' ? service.ports.edit_log_port : service.ports.heartbeat_service_port,
 });
 
 /** Returns `address:port` of a declared node, in the form that `memberEndpoint` has for a row. */
-export function declaredEndpoint(node: Pick<Placement, 'host' | 'service'>): string {
-  const { host, port } = nodeIdentity(node);
+export function declaredEndpoint(node: Pick<ServicePlacement, 'host' | 'service'>): string {
+  const { host, port } = nodeHostAndPort(node);
   return hostPort(host, port);
 }
 
@@ -94,8 +100,11 @@ export const undeclaredStorageFolders = (service: FeService | BeService, { mount
         .filter(([path]) => isStoragePath(path) && !service.folders.some(folder => folder.container === path))
         .map(([, folder]) => folder);
 
-export const placementsOf = memoize((hosts: readonly CompiledHost[]): Placements => {
-  const at = <S extends FeService | BeService | ToolService>(host: CompiledHost, service: S): Placement<S> => ({
+export const servicePlacementsOf = memoize((hosts: readonly CompiledHost[]): ServicePlacements => {
+  const at = <S extends FeService | BeService | AuxiliaryService>(
+    host: CompiledHost,
+    service: S,
+  ): ServicePlacement<S> => ({
     host,
     service,
     key: nodeKey(host.address, service.name),
@@ -113,7 +122,10 @@ export const placementsOf = memoize((hosts: readonly CompiledHost[]): Placements
 });
 
 /** Returns the declared BE that the row belongs to; undefined if there is none. */
-export const backendPlacementOf = ({ backendsOf }: Placements, row: BackendRow): Placement<BeService> | undefined =>
+export const backendPlacementOf = (
+  { backendsOf }: ServicePlacements,
+  row: BackendRow,
+): ServicePlacement<BeService> | undefined =>
   backendsOf.get(row.host)?.find(place => place.service.ports.heartbeat_service_port === row.heartbeat_port);
 
 export const ROOT_USER = 'root';

@@ -1,29 +1,51 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
-import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
-import { isMutableSetting, SELF_ADJUSTED_SETTINGS, settingDefault } from '#compiler/releases/live-settings.ts';
+import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
+import {
+  isMutableSetting,
+  SETTINGS_NODES_CHANGE_THEMSELVES,
+  settingDefault,
+} from '#compiler/releases/live-settings.ts';
 import { hideIfSecret } from '#compiler/rules/secret-detection.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { type ClusterNode, type ClusterView, isUpToDate, observedReleases, readOnlyView } from './cluster-view.ts';
-import { matchesShownValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
-import { confPath, liveSettingValue, type MachineFileReader, sharedFeSettingPredicate } from './live-changes.ts';
-import { containerAt, type Known, known, type SettingDrift, UPGRADE_SETTING_NAMES, type World } from './world.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  isContainerUpToDate,
+  observedReleases,
+  readOnlyView,
+} from './cluster-view.ts';
+import { confValueEqualsReportedValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
+import {
+  confPath,
+  type MachineFileReader,
+  sameOnAllFrontendsPredicate,
+  valueForLiveSettingChange,
+} from './live-changes.ts';
+import {
+  findNodeContainer,
+  type KnownOrUnknown,
+  knownValue,
+  type SettingDrift,
+  UPGRADE_SETTING_NAMES,
+  type World,
+} from './world.ts';
 
-export function driftOf({ setting_drift }: World, key: string): readonly SettingDrift[] {
+export function settingDriftOfNode({ setting_drift }: World, key: string): readonly SettingDrift[] {
   const drift = setting_drift?.[key];
   return drift?.known === true ? drift.value : [];
 }
 
 /** Returns the world in which the node with this key has these settings as declared. */
-export function withoutDrift(world: World, key: string, names: readonly string[]): World {
-  const drift = driftOf(world, key);
+export function withSettingDriftCleared(world: World, key: string, names: readonly string[]): World {
+  const drift = settingDriftOfNode(world, key);
   if (drift.length === 0) return world;
-  const left = known(drift.filter(({ name }) => !names.includes(name)));
+  const left = knownValue(drift.filter(({ name }) => !names.includes(name)));
   return { ...world, setting_drift: { ...world.setting_drift, [key]: left } };
 }
 
 /** Forgets the setting drift of nodes that have stopped, because a node starts with the values of its conf file. */
-export function withoutEndedProcesses(world: World, hasEnded: (key: string) => boolean): World {
+export function forgetDriftOfStoppedNodes(world: World, hasEnded: (key: string) => boolean): World {
   const all = Object.entries(world.setting_drift ?? {});
   const left = all.filter(([key]) => !hasEnded(key));
   return left.length === all.length ? world : { ...world, setting_drift: Object.fromEntries(left) };
@@ -31,7 +53,7 @@ export function withoutEndedProcesses(world: World, hasEnded: (key: string) => b
 
 /** Whether the node's container has stopped or restarted between two observations of its machine. */
 export function hasProcessEndedBetween(before: World['hosts'], after: World['hosts'], key: string): boolean {
-  const [was, is] = [containerAt(before, key), containerAt(after, key)];
+  const [was, is] = [findNodeContainer(before, key), findNodeContainer(after, key)];
   return is?.state !== 'running' || is.started_at !== was?.started_at;
 }
 
@@ -47,7 +69,7 @@ export interface DriftGroup extends SettingDrift {
 /** Groups the nodes by drifted setting and value. Includes only the drift for which `counts` returns true. */
 export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: ClusterNode) => boolean): DriftGroup[] {
   const all = [...v.frontends, ...v.backends].flatMap(node =>
-    driftOf(v.world, node.key).flatMap(drift => (counts(drift, node) ? [{ node, drift }] : [])),
+    settingDriftOfNode(v.world, node.key).flatMap(drift => (counts(drift, node) ? [{ node, drift }] : [])),
   );
   const groups = groupBy(all, ({ node, drift }) => JSON.stringify([node.service.kind, drift]));
   return [...groups.values()].map(group => {
@@ -77,7 +99,7 @@ export interface RunningSetting {
 }
 
 /** The runtime settings that each node reports, by `address/service`. */
-export type RunningSettings = Readonly<Record<string, Known<readonly RunningSetting[]>>>;
+export type RunningSettings = Readonly<Record<string, KnownOrUnknown<readonly RunningSetting[]>>>;
 
 interface ConfTexts {
   readonly wanted: MachineFileReader;
@@ -88,7 +110,7 @@ const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader): strin
   texts(host.address, confPath(host, service.name)) ?? '';
 
 /** Returns the names of the settings in the compiled conf files of all BEs. */
-export const declaredBeSettings = (desired: ClusterJson, world: World, { wanted }: ConfTexts): string[] => {
+export const declaredBeSettingNames = (desired: ClusterJson, world: World, { wanted }: ConfTexts): string[] => {
   const texts = new Set(readOnlyView(desired, world).backends.map(node => confOf(node, wanted)));
   return [...new Set([...texts].flatMap(text => [...parseCompiledConf(text, {}).keys()]))];
 };
@@ -101,11 +123,11 @@ export function findSettingDrift(
   running: RunningSettings,
 ): NonNullable<World['setting_drift']> {
   const v = readOnlyView(desired, world);
-  const isForAll = sharedFeSettingPredicate(desired, texts.wanted);
+  const isForAll = sameOnAllFrontendsPredicate(desired, texts.wanted);
   // While the release changes, a deploy overrides these settings on purpose.
   const isHeld = v.frontends.some(({ machine }) => machine?.fe.state.switches != null || machine?.fe.state.reads_newer);
   const held: readonly string[] = isHeld ? UPGRADE_SETTING_NAMES : [];
-  const found = [...v.frontends, ...v.backends].flatMap((node): [string, Known<readonly SettingDrift[]>][] => {
+  const found = [...v.frontends, ...v.backends].flatMap((node): [string, KnownOrUnknown<readonly SettingDrift[]>][] => {
     const shown = running[node.key];
     if (shown === undefined || node.container === null) return [];
     if (!shown.known) return [[node.key, shown]];
@@ -115,7 +137,7 @@ export function findSettingDrift(
       .map(({ live, ...one }) =>
         live === undefined || (node.service.kind === 'fe' && !isForAll([one.name, live])) ? one : { ...one, live },
       );
-    return drift.length === 0 ? [] : [[node.key, known(drift)]];
+    return drift.length === 0 ? [] : [[node.key, knownValue(drift)]];
   });
   return Object.fromEntries(found);
 }
@@ -130,24 +152,30 @@ function comparer(
   const env = { DEFAULT_REPLICATION_NUM: String(desired.default_replication_num) };
   const text = confOf(node, texts.wanted);
   const [wanted, there] = [parseCompiledConf(text, env), parseCompiledConf(confOf(node, texts.now), env)];
-  const ofClusterYaml = parseCompiledConf(text.split(USER_LINES_HEADING)[1] ?? '', {});
+  const ofClusterYaml = parseCompiledConf(text.split(USER_CONF_SECTION_HEADING)[1] ?? '', {});
   return ({ name, aliases, value, byDefault: shownDefault }) => {
     const lineIn = (conf: ReadonlyMap<string, string>) =>
       [name, ...aliases].map(one => conf.get(one)).find(line => line !== undefined && line !== '');
     const [line, old] = [lineIn(wanted), lineIn(there)];
     // The next deploy changes this line, and its plan says so.
-    if (!isUpToDate(node) && line !== old) return [];
+    if (!isContainerUpToDate(node) && line !== old) return [];
     const byDefault =
       shownDefault ?? (isMutableSetting(kind, name, release) ? settingDefault(kind, name, release) : null);
-    const expected = line ?? (SELF_ADJUSTED_SETTINGS[kind].has(name) ? null : byDefault);
+    const expected = line ?? (SETTINGS_NODES_CHANGE_THEMSELVES[kind].has(name) ? null : byDefault);
     // Skip values that cannot be compared: the node expands `${…}` itself, and some releases mask secrets with
     // asterisks.
-    if (expected === null || expected.includes('${') || /^\*+$/.test(value) || matchesShownValue(value, expected))
+    if (
+      expected === null ||
+      expected.includes('${') ||
+      /^\*+$/.test(value) ||
+      confValueEqualsReportedValue(value, expected)
+    )
       return [];
     // A line that the compiler adds, not the user, is no drift while the node has the default: an adopted or older
     // container reads that line at its next restart.
-    if (lineIn(ofClusterYaml) === undefined && byDefault !== null && matchesShownValue(value, byDefault)) return [];
-    const live = line === undefined ? null : liveSettingValue(kind, name, line, release);
+    if (lineIn(ofClusterYaml) === undefined && byDefault !== null && confValueEqualsReportedValue(value, byDefault))
+      return [];
+    const live = line === undefined ? null : valueForLiveSettingChange(kind, name, line, release);
     return [
       {
         name,

@@ -9,8 +9,8 @@ import {
   updateMachine,
   withNewLeader,
 } from './build-world.ts';
-import { type SqlEntryStatement, sqlEntries } from './by-sql/table.ts';
-import type { MetadataImagePhase } from './cluster-view.ts';
+import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/table.ts';
+import type { MetadataCheckpointPhase } from './cluster-view.ts';
 import {
   type BackendRow,
   type BlacklistEntry,
@@ -118,7 +118,7 @@ const sqlOperations = {
     },
   }),
   /** The leader writes its metadata to an image file and sends it to the other FEs. */
-  createImage: kind<{ readonly when: MetadataImagePhase }>({
+  createImage: kind<{ readonly when: MetadataCheckpointPhase }>({
     text: 'writing the metadata as an image',
     after: world =>
       (world.cluster.known ? world.cluster.value.frontends : [])
@@ -130,7 +130,7 @@ const sqlOperations = {
 type Kinds = typeof sqlOperations;
 
 export type SqlStatement =
-  | SqlEntryStatement
+  | SqlReconcilerStatement
   | {
       [Kind in keyof Kinds]: { readonly kind: Kind } & (Kinds[Kind] extends StatementKind<infer Fields>
         ? Fields
@@ -139,12 +139,12 @@ export type SqlStatement =
 
 const kinds: Readonly<Record<string, unknown>> = {
   ...sqlOperations,
-  ...Object.fromEntries(sqlEntries.map(([, entry]) => [entry.kind, entry])),
+  ...Object.fromEntries(sqlReconcilers.map(([, entry]) => [entry.kind, entry])),
 };
 
 export type BlacklistStatement = Extract<SqlStatement, OnBlacklists>;
 
-export const statementKind = (statement: SqlStatement): StatementKind<SqlStatement> =>
+export const sqlStatementDefinition = (statement: SqlStatement): StatementKind<SqlStatement> =>
   kinds[statement.kind] as StatementKind<SqlStatement>;
 
 /**

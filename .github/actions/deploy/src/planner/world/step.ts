@@ -68,10 +68,10 @@ export interface PostponedChange extends Problem {
   readonly broken?: true;
 }
 
-export const asFailure = (problem: Problem): PostponedChange => ({ ...problem, broken: true });
+export const asFailingPostponedChange = (problem: Problem): PostponedChange => ({ ...problem, broken: true });
 
 /** Returns the postponed changes that make a run fail. */
-export const failuresAmong = (waiting: readonly PostponedChange[] = []): Problem[] =>
+export const failuresAmongPostponedChanges = (waiting: readonly PostponedChange[] = []): Problem[] =>
   waiting.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));
 
 /** The planner's decision after one observation. */

@@ -6,20 +6,22 @@ import {
   isComputeNode,
   undeclaredBackendMembers,
 } from './cluster-view.ts';
-import { renamedMembers } from './host-names.ts';
+import { membersRegisteredByHostName } from './host-names.ts';
 import { memoize } from './memoize.ts';
 import { memberEndpoint, nodeKindOfMember } from './rows.ts';
 import type { BackendRow, DeployMarker, FrontendRow, ObservedMachine } from './world.ts';
 
 /** Returns the machine's deploy marker if another cluster wrote it; null if the machine is free or in this cluster. */
-export const markerOfOtherCluster = ({ marker }: ObservedMachine, { cluster }: ClusterJson): DeployMarker | null =>
-  marker === null || marker.cluster === cluster ? null : marker;
+export const deployMarkerOfOtherCluster = (
+  { marker }: ObservedMachine,
+  { cluster }: ClusterJson,
+): DeployMarker | null => (marker === null || marker.cluster === cluster ? null : marker);
 
 /**
  * Whether the SHOW results came from a machine with StarRocks that this tool did not start. They may then describe
  * another cluster.
  */
-export const answeredByForeignFe = ({ rows, machines }: ClusterView): boolean =>
+export const areRowsFromUnmanagedFe = ({ rows, machines }: ClusterView): boolean =>
   (machines.get(rows?.asked ?? '')?.strangers.length ?? 0) > 0;
 
 /** A registered node that neither cluster.yaml nor its history in git names by the address and port of its row. */
@@ -37,7 +39,7 @@ export const undeclaredMembers = memoize((v: ClusterView): readonly UndeclaredMe
   const { rows } = v;
   if (rows === null) return [];
   const own = new Set<object | null>(allFrontends(v).map(node => node.row));
-  const known = new Map(renamedMembers(v).map(one => [one.row, one]));
+  const known = new Map(membersRegisteredByHostName(v).map(one => [one.row, one]));
   const all = [...rows.frontends.filter(row => !own.has(row)), ...undeclaredBackendMembers(v)];
   return all.map((row): UndeclaredMember => {
     const found = known.get(row);

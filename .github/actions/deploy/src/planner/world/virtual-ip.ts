@@ -1,12 +1,12 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { KEEPALIVED, placementsOf } from './placement.ts';
+import { KEEPALIVED, servicePlacementsOf } from './placement.ts';
 import { type ObservedMachine, reachedMachines, type World } from './world.ts';
 
 /** Returns the address, managed by keepalived, to which all clients connect; null if the cluster has none. */
 export function virtualIpOf(
   hosts: readonly CompiledHost[],
 ): { readonly address: string; readonly port: number } | null {
-  const [first] = placementsOf(hosts).tools.flatMap(({ service: { moving_address: address, port } }) =>
+  const [first] = servicePlacementsOf(hosts).tools.flatMap(({ service: { moving_address: address, port } }) =>
     address === undefined ? [] : { address, port },
   );
   return first ?? null;
@@ -25,5 +25,5 @@ export const runsKeepalived = ({ containers }: ObservedMachine): boolean =>
  * Whether keepalived on this machine has the virtual IP, or hears from a peer that has it. If not, a run must not
  * connect to the virtual IP, because an unknown machine could get the password.
  */
-export const isOwnVirtualIp = (address: string, machine: ObservedMachine): boolean =>
+export const isVirtualIpHeldByCluster = (address: string, machine: ObservedMachine): boolean =>
   runsKeepalived(machine) && machine.keepalived?.address === address && machine.keepalived.ready;

@@ -1,10 +1,12 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 
 /** A fact, or the reason why it is unknown. An unknown fact never permits stopping a node. */
-export type Known<T> = { readonly known: true; readonly value: T } | { readonly known: false; readonly reason: string };
+export type KnownOrUnknown<T> =
+  | { readonly known: true; readonly value: T }
+  | { readonly known: false; readonly reason: string };
 
-export const known = <T>(value: T): Known<T> => ({ known: true, value });
-export const unknown = (reason: string): Known<never> => ({
+export const knownValue = <T>(value: T): KnownOrUnknown<T> => ({ known: true, value });
+export const unknownWithReason = (reason: string): KnownOrUnknown<never> => ({
   known: false,
   reason,
 });
@@ -12,9 +14,9 @@ export const unknown = (reason: string): Known<never> => ({
 /** Everything that the planner knows about the machines and the cluster at one moment, as plain JSON data. */
 export interface World {
   /** The observed state of each machine, by address. It is unknown for a host in maintenance or without an answer. */
-  readonly hosts: Readonly<Record<string, Known<ObservedMachine>>>;
+  readonly hosts: Readonly<Record<string, KnownOrUnknown<ObservedMachine>>>;
   /** The cluster's members as the leader shows them; unknown while no leader answers. */
-  readonly cluster: Known<ClusterRows>;
+  readonly cluster: KnownOrUnknown<ClusterStatusRows>;
   /**
    * Hosts with services that cluster.yaml no longer declares, but that the cluster or the machine still has. The
    * definitions come from the git history, and each host has only those services.
@@ -36,12 +38,12 @@ export interface World {
   /** Describes the changes in each node's container definition, such as `FLAG true → True`, by `address/service`. */
   readonly changed_definitions?: Readonly<Record<string, string>>;
   /** Changed settings that each running node can apply without a restart, by `address/service`. */
-  readonly live_changes?: Readonly<Record<string, LiveChange>>;
+  readonly live_changes?: Readonly<Record<string, LiveSettingChange>>;
   /**
    * The running settings of each node that differ from cluster.yaml, by `address/service`. A run reads them once, and
    * forgets them when the node stops. Nodes without such differences are left out.
    */
-  readonly setting_drift?: Readonly<Record<string, Known<readonly SettingDrift[]>>>;
+  readonly setting_drift?: Readonly<Record<string, KnownOrUnknown<readonly SettingDrift[]>>>;
   /** The planned change of each node's share of its machine's memory, by `address/service`. */
   readonly memory_changes?: Readonly<Record<string, MemoryChange>>;
   /** Tables with one replica, as `database.table`. Observed only if the data of a BE is to move. */
@@ -49,15 +51,15 @@ export interface World {
   /** Settings with which BEs have written data that the declared release cannot read. */
   readonly one_way?: readonly string[];
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
-  readonly answers: Readonly<Record<string, Known<boolean>>>;
+  readonly answers: Readonly<Record<string, KnownOrUnknown<boolean>>>;
   /** The balancing settings of each FE that answers, by address. Observed only until a release change restores them. */
   readonly switches: Readonly<Record<string, UpgradeSettings>>;
   /** The BE and compute node blacklist of each FE that answers, by the FE's address. Absent if none was read. */
-  readonly blacklists?: Readonly<Record<string, Known<readonly BlacklistEntry[]>>>;
+  readonly blacklists?: Readonly<Record<string, KnownOrUnknown<readonly BlacklistEntry[]>>>;
   /** Set if the StarRocks user lacks the privilege BLACKLIST, so that the FEs' blacklists could not be read. */
   readonly blacklist_denied?: true;
   /** Tables with one or two replicas, as `database.table`. Observed only if a BE may have to stop. */
-  readonly low_replica_tables?: Known<readonly string[]>;
+  readonly low_replica_tables?: KnownOrUnknown<readonly string[]>;
 }
 
 /** A row of SHOW BACKEND BLACKLIST or SHOW COMPUTE NODE BLACKLIST. */
@@ -68,7 +70,7 @@ export interface BlacklistEntry {
 }
 
 /** Settings that a running node can take without a restart. With them, it fully matches its new definition. */
-export interface LiveChange {
+export interface LiveSettingChange {
   /** Digest of the container that lacks these settings, and nothing else. */
   readonly from: string;
   /** Digest of the service as it is declared. */
@@ -137,21 +139,21 @@ export function reachedMachines(hosts: World['hosts']): MachinesByAddress {
 }
 
 /** Returns the answer of one machine; undefined if it gave none. */
-export function machineAt(hosts: World['hosts'], address: string): ObservedMachine | undefined {
+export function findReachedMachine(hosts: World['hosts'], address: string): ObservedMachine | undefined {
   const answer = hosts[address];
   return answer?.known === true ? answer.value : undefined;
 }
 
 /** Whether the node with this `nodeKey` is known to answer. */
-export function nodeAnswers(answers: World['answers'], key: string): boolean {
+export function isNodeResponding(answers: World['answers'], key: string): boolean {
   const answer = answers[key];
   return answer?.known === true && answer.value;
 }
 
 /** Returns the container of the node with this `nodeKey`; undefined if its machine did not answer or has none. */
-export function containerAt(hosts: World['hosts'], key: string): Container | undefined {
+export function findNodeContainer(hosts: World['hosts'], key: string): Container | undefined {
   const [address = '', service] = key.split('/');
-  return machineAt(hosts, address)?.containers.find(one => one.service === service);
+  return findReachedMachine(hosts, address)?.containers.find(one => one.service === service);
 }
 
 /** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
@@ -181,7 +183,7 @@ export interface ObservedMachine {
   /** Storage folders that a BE's container still uses, that cluster.yaml no longer names, and that hold no tablets. */
   readonly vacant: readonly string[];
   /** Copies that a deploy makes in new data folders of cluster.yaml; absent if there are none. */
-  readonly copies?: readonly DataCopy[];
+  readonly copies?: readonly DataFolderCopy[];
   /** New data folders of cluster.yaml that already hold something else; absent if there are none. */
   readonly taken?: readonly string[];
   /** New data folders in cluster.yaml to which a person has already moved the node's data; absent if there are none. */
@@ -230,7 +232,7 @@ export interface KeepalivedState {
  * A copy of a node's data in the new folder to which cluster.yaml moves it. Until the container mounts the copy,
  * `ObservedMachine.fe` and `ObservedMachine.be` still describe the old folder.
  */
-export interface DataCopy {
+export interface DataFolderCopy {
   /** The new folder. */
   readonly path: string;
   /** The old folder. */
@@ -413,7 +415,7 @@ export interface Disk {
 }
 
 /** The leader's SHOW FRONTENDS, SHOW BACKENDS and SHOW COMPUTE NODES, with related facts. */
-export interface ClusterRows {
+export interface ClusterStatusRows {
   /** Address of the FE that answered. It forwards the statement to the leader. */
   readonly asked: string;
   /** Address of the leader; null if no row has the role LEADER. */
@@ -442,7 +444,7 @@ export interface ClusterRows {
    */
   readonly scarce_without?: Readonly<Record<string, number>>;
   /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
-  readonly wide_tables?: readonly HighReplicaTable[];
+  readonly wide_tables?: readonly TableWithTooManyReplicas[];
   readonly replicas?: number | null;
   /**
    * Why StarRocks does not copy tablets now, in its own words. Observed only while a BE drains; absent if it says
@@ -469,7 +471,7 @@ export interface GlobalVariable {
   readonly isDefault: boolean;
 }
 
-export interface HighReplicaTable {
+export interface TableWithTooManyReplicas {
   readonly database: string;
   readonly table: string;
   /** The highest replica count among the table's partitions. */

@@ -193,7 +193,7 @@ export const fetchTokenAccount = (github: GitHub): Promise<GitHubAuthor | null> 
  * no proof, because anybody can copy it.
  * @param me null for a workflow's token, for which any bot counts as ours
  */
-export const isOwnAuthor =
+export const matchesOwnGitHubAccount =
   (me: GitHubAuthor | null) =>
   (author: GitHubAuthor | null): boolean =>
     author !== null && (me === null ? author.type === 'Bot' : author.login === me.login);

@@ -53,7 +53,7 @@ export function tokenForServer(host: string, env: ProcessEnvironment): string | 
 }
 
 /** Returns a shell command that exports the `gh` CLI's token for this server in the variable that this tool reads. */
-export const exportTokenCommand = (host: string): string =>
+export const ghTokenExportShellCommand = (host: string): string =>
   isHostedByGitHub(host)
     ? 'export GH_TOKEN="$(gh auth token)"'
     : `export GH_ENTERPRISE_TOKEN="$(gh auth token --hostname ${host})"`;

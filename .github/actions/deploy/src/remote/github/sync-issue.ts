@@ -1,4 +1,4 @@
-import { fetchTokenAccount, type GitHub, type GitHubAuthor, isOwnAuthor } from './client.ts';
+import { fetchTokenAccount, type GitHub, type GitHubAuthor, matchesOwnGitHubAccount } from './client.ts';
 
 interface Issue {
   readonly number: number;
@@ -66,7 +66,7 @@ export async function syncIssue(
  */
 async function find(github: GitHub, marker: string): Promise<Issue | undefined> {
   const me = await fetchTokenAccount(github);
-  const ours = isOwnAuthor(me);
+  const ours = matchesOwnGitHubAccount(me);
   const creator = encodeURIComponent(me?.login ?? WORKFLOW_BOT);
   for (const filter of [`labels=${LABEL}`, `creator=${creator}`]) {
     const all = await github.list<Issue>(`issues?state=all&${filter}&sort=created&direction=asc`);

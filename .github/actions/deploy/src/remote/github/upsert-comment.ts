@@ -1,5 +1,5 @@
 import { DeployError } from '../../base/error.ts';
-import { fetchTokenAccount, type GitHub, type GitHubAuthor, GitHubError, isOwnAuthor } from './client.ts';
+import { fetchTokenAccount, type GitHub, type GitHubAuthor, GitHubError, matchesOwnGitHubAccount } from './client.ts';
 
 interface Comment {
   readonly id: number;
@@ -34,9 +34,9 @@ export async function updateComment(
   marker: string,
   body: string,
 ): Promise<'updated' | 'unchanged' | null> {
-  const all = await github.list<Comment>(`issues/${pull}/comments`).catch(throwStalePlanCommentError);
+  const all = await github.list<Comment>(`issues/${pull}/comments`).catch(rethrowAsOutdatedCommentError);
   const marked = all.filter(comment => comment.body?.startsWith(marker) === true);
-  const ours = marked.length === 0 ? () => false : isOwnAuthor(await fetchTokenAccount(github));
+  const ours = marked.length === 0 ? () => false : matchesOwnGitHubAccount(await fetchTokenAccount(github));
   const [there] = marked.filter(comment => ours(comment.user));
   if (there === undefined) return null;
   if (there.body === body) return 'unchanged';
@@ -50,7 +50,7 @@ export async function updateComment(
  * Rethrows a failure to read a pull request's comments as E_OLD_PLAN, which warns that our comment may show an outdated
  * plan. A permission error is rethrown unchanged, because a token that cannot read comments has not written one.
  */
-export function throwStalePlanCommentError(error: unknown): never {
+export function rethrowAsOutdatedCommentError(error: unknown): never {
   if (error instanceof GitHubError && error.problem.code === 'E_GITHUB_FORBIDDEN') throw error;
   throw oldPlan('may still show the plan of an earlier commit', error);
 }

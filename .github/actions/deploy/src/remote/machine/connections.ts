@@ -4,13 +4,24 @@ import { withDeadline } from '../../base/deadline.ts';
 import { DeployError } from '../../base/error.ts';
 import { Semaphore } from '../../base/semaphore.ts';
 import { shellQuote } from '../../base/shell-text.ts';
-import { noForwardingError } from '../../planner/conditions/network.ts';
-import { type Known, known, type ObservedMachine, unknown, type World } from '../../planner/world/world.ts';
+import { sshForwardingDisabledError } from '../../planner/conditions/network.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  type ObservedMachine,
+  unknownWithReason,
+  type World,
+} from '../../planner/world/world.ts';
 import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
 import { ConnectionPool } from '../ssh/connection-pool.ts';
 import type { SshLoginOptions } from '../ssh/login.ts';
 import type { MachineRoute } from '../starrocks/cluster-state.ts';
-import { type CachedMachineFacts, NO_CACHED_FACTS, observeCommand, parseObservation } from './observation.ts';
+import {
+  type CachedMachineFacts,
+  NO_CACHED_FACTS,
+  parseObservedMachine,
+  readMachineStateCommand,
+} from './observation.ts';
 
 interface Options {
   readonly cluster: ClusterJson;
@@ -53,17 +64,17 @@ export class MachineConnections {
   }
 
   /** Observes the machine with one command, and connects to it first if necessary. */
-  async observe(host: CompiledHost): Promise<Known<ObservedMachine>> {
-    if (host.maintenance) return unknown('it is in maintenance');
+  async observe(host: CompiledHost): Promise<KnownOrUnknown<ObservedMachine>> {
+    if (host.maintenance) return unknownWithReason('it is in maintenance');
     return this.atOnce.run(async () => {
       try {
         const { address, ssh } = host;
         const connection = this.#pool.get(address) ?? (await this.#pool.connect({ ...ssh, address }));
         const asked = Date.now();
-        const answer = await connection.exec(observeCommand(host), this.#limits);
-        const machine = parseObservation(host, this.#options.cluster, answer, asked);
+        const answer = await connection.exec(readMachineStateCommand(host), this.#limits);
+        const machine = parseObservedMachine(host, this.#options.cluster, answer, asked);
         this.#seen.set(address, machine);
-        return known(machine);
+        return knownValue(machine);
       } catch (error) {
         return this.failed(host.address, error);
       }
@@ -73,10 +84,10 @@ export class MachineConnections {
   /**
    * Records why a machine did not answer, and returns an `unknown` value with that reason. Rethrows unexpected errors.
    */
-  failed(address: string, error: unknown): Known<never> {
+  failed(address: string, error: unknown): KnownOrUnknown<never> {
     if (!(error instanceof DeployError)) throw error;
     this.unreached.set(address, error);
-    return unknown(error.problem.message.replace(/\.$/, ''));
+    return unknownWithReason(error.problem.message.replace(/\.$/, ''));
   }
 
   /** Returns the facts about a machine that do not change within a run. */
@@ -133,7 +144,9 @@ export class MachineConnections {
    * would wait in vain for the nodes that it starts there.
    */
   withNonForwardingAsUnknown(hosts: World['hosts']): World['hosts'] {
-    const deaf = [...this.#deaf].map(address => [address, this.failed(address, noForwardingError(address))] as const);
+    const deaf = [...this.#deaf].map(
+      address => [address, this.failed(address, sshForwardingDisabledError(address))] as const,
+    );
     return { ...hosts, ...Object.fromEntries(deaf) };
   }
 

@@ -15,7 +15,7 @@ export function hostPathOf(path: string, mounts: Readonly<Record<string, string>
  * is null if the folder is not mounted from the machine.
  * @param conf the values of the container's fe.conf or be.conf
  */
-export function dataFoldersOfHandMadeContainer(
+export function containerDataFoldersOnHost(
   kind: 'fe' | 'be',
   conf: ReadonlyMap<string, string>,
   mounts: Readonly<Record<string, string>>,

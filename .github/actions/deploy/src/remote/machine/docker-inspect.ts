@@ -2,12 +2,12 @@ import { parseHandWrittenConf } from '../../planner/world/conf-values.ts';
 import {
   type Container,
   type HandMadeContainer,
-  known,
+  knownValue,
   type ObservedMachine,
-  unknown,
+  unknownWithReason,
 } from '../../planner/world/world.ts';
 import { parseJsonOrNull } from './command-output.ts';
-import { dataFoldersOfHandMadeContainer } from './container-paths.ts';
+import { containerDataFoldersOnHost } from './container-paths.ts';
 import type { whyDockerIsUnfit } from './unfit-docker.ts';
 
 export function parseDockerStatus(
@@ -16,14 +16,14 @@ export function parseDockerStatus(
   before: ObservedMachine['docker'],
   unfit: ReturnType<typeof whyDockerIsUnfit>,
 ): ObservedMachine['docker'] {
-  if (there === null) return unknown(dockerComplaint(error ?? ''));
+  if (there === null) return unknownWithReason(dockerComplaint(error ?? ''));
   if (before.known) return before;
   if (unfit !== null) return { known: false, ...unfit };
   const [engine = '', compose = ''] = there.split('\n');
   // Compose has `up --pull` since 2.6.
   if (/^v?2\.[0-5]\./.test(compose))
-    return unknown(`the Compose plugin is ${compose}, but a deploy needs 2.6 or later`);
-  return known({ engine, compose });
+    return unknownWithReason(`the Compose plugin is ${compose}, but a deploy needs 2.6 or later`);
+  return knownValue({ engine, compose });
 }
 
 /** Shortens docker's error message for three common causes, whose original texts are full of sockets and URLs. */
@@ -93,13 +93,13 @@ export const parseAdoptedContainers = (text: string, cluster: string): Map<strin
  * in a Docker label (`label`), but counts as having the new one (`digest`). The machine's file state/live holds these
  * records as `<service> <label> <digest>`; in state/declined they mean that the settings were refused.
  */
-export interface LiveSettingsRecord {
+export interface RuntimeConfigChangeRecord {
   readonly service: string;
   readonly label: string;
   readonly digest: string;
 }
 
-export const parseLiveSettingsRecords = (text: string): LiveSettingsRecord[] =>
+export const parseRuntimeConfigChangeRecords = (text: string): RuntimeConfigChangeRecord[] =>
   text.split('\n').flatMap(line => {
     const [, service = '', label = '', digest = ''] =
       /^(starrocks-\S+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line) ?? [];
@@ -127,11 +127,11 @@ export const parseObservedConfFile = (text: string): [string, string | null] => 
 /**
  * Returns a manually started container with its fe.conf or be.conf added, and the data folders that this file names.
  */
-export function withConfFile(hand: HandMadeContainer, conf: string | null): HandMadeContainer {
+export function addConfFileToContainer(hand: HandMadeContainer, conf: string | null): HandMadeContainer {
   if (conf === null) return hand;
   const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
   const values = parseHandWrittenConf(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
-  return { ...hand, conf, data: dataFoldersOfHandMadeContainer(kind, values, hand.mounts) };
+  return { ...hand, conf, data: containerDataFoldersOnHost(kind, values, hand.mounts) };
 }
 
 export interface InspectedContainer {
@@ -152,8 +152,8 @@ export function parseInspectedContainers(
     declined = [],
     changing = '',
   }: {
-    readonly settled?: readonly LiveSettingsRecord[];
-    readonly declined?: readonly LiveSettingsRecord[];
+    readonly settled?: readonly RuntimeConfigChangeRecord[];
+    readonly declined?: readonly RuntimeConfigChangeRecord[];
     readonly changing?: string;
   } = {},
 ): InspectedContainer[] {
@@ -162,7 +162,7 @@ export function parseInspectedContainers(
     const taken = labels['starrocks-ha.cluster'] === undefined ? adopted.get(one.Id) : undefined;
     const service = labels['starrocks-ha.service'] ?? taken?.service ?? '';
     const label = labels['starrocks-ha.digest'] ?? taken?.digest ?? '';
-    const digestOf = (lines: readonly LiveSettingsRecord[]) =>
+    const digestOf = (lines: readonly RuntimeConfigChangeRecord[]) =>
       lines.find(line => line.service === service && line.label === label)?.digest;
     const declines = digestOf(declined);
     const changes = changingIn(changing, `${service} ${one.State.StartedAt}`);
@@ -257,7 +257,7 @@ interface Listed {
 const isListed = (one: Partial<Listed> | null): one is Listed =>
   one !== null && [one.ID, one.Names, one.Image, one.Command, one.Labels].every(value => typeof value === 'string');
 
-export function foreignContainers(text: string, cluster: string, own: ReadonlySet<string>): string[] {
+export function unmanagedStarRocksContainers(text: string, cluster: string, own: ReadonlySet<string>): string[] {
   return text.split('\n').flatMap(line => {
     const one = parseJsonOrNull<Partial<Listed>>(line);
     if (!isListed(one) || own.has(one.ID)) return [];

@@ -55,7 +55,7 @@ interface Waiting {
 /**
  * Sends requests to the shell (session.sh) on a machine over one SSH stream, and matches its answers to them by order.
  */
-export class FrameChannel {
+export class ShellRequestChannel {
   readonly #stream: Duplex;
   readonly #address: string;
   readonly #nonce: string;

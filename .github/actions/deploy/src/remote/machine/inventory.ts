@@ -1,7 +1,7 @@
 import { DeployError } from '../../base/error.ts';
 import { Semaphore } from '../../base/semaphore.ts';
 import { shellQuote } from '../../base/shell-text.ts';
-import { type Known, known, unknown } from '../../planner/world/world.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/world.ts';
 import { execOnce } from '../ssh/connection-pool.ts';
 import { newSshCounters } from '../ssh/counters.ts';
 import type { SshCredentials } from '../ssh/credentials.ts';
@@ -31,11 +31,11 @@ export async function inventoryMachines(
   ssh: InventorySshOptions,
 ): Promise<InventoryByAddress> {
   const gate = new Semaphore(LIMITS.atOnce);
-  const ask = async (address: string, at: number): Promise<[string, Known<MachineInventory>]> => [
+  const ask = async (address: string, at: number): Promise<[string, KnownOrUnknown<MachineInventory>]> => [
     address,
     at < LIMITS.machines
       ? await gate.run(() => inventoryOf(address, ssh))
-      : unknown(`only ${LIMITS.machines} machines were asked`),
+      : unknownWithReason(`only ${LIMITS.machines} machines were asked`),
   ];
   return Object.fromEntries(await Promise.all(addresses.map(ask)));
 }
@@ -43,7 +43,7 @@ export async function inventoryMachines(
 async function inventoryOf(
   address: string,
   { user, port, credentials, knownHosts }: InventorySshOptions,
-): Promise<Known<MachineInventory>> {
+): Promise<KnownOrUnknown<MachineInventory>> {
   const access = { address, host: address, port, user, sudo: false, bastion: null, host_key: null };
   try {
     const { stdout } = await execOnce(access, inventoryCommand(address), {
@@ -56,9 +56,9 @@ async function inventoryOf(
       maxBytes: 8_000_000,
     });
     const seen = parseInventory(address, stdout);
-    return seen === null ? unknown('its answer was cut off') : known(seen);
+    return seen === null ? unknownWithReason('its answer was cut off') : knownValue(seen);
   } catch (error) {
-    if (error instanceof DeployError) return unknown(sshFailureReason(error, user));
+    if (error instanceof DeployError) return unknownWithReason(sshFailureReason(error, user));
     throw error;
   }
 }

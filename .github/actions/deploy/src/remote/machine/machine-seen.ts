@@ -1,4 +1,4 @@
-import type { Known } from '../../planner/world/world.ts';
+import type { KnownOrUnknown } from '../../planner/world/world.ts';
 
 /** The StarRocks processes and the basic facts of one machine, read over SSH. */
 export interface MachineInventory {
@@ -10,7 +10,7 @@ export interface MachineInventory {
   readonly root: boolean;
 }
 
-export type InventoryByAddress = Readonly<Record<string, Known<MachineInventory>>>;
+export type InventoryByAddress = Readonly<Record<string, KnownOrUnknown<MachineInventory>>>;
 
 export interface RunningNode {
   readonly kind: 'fe' | 'be' | 'cn';

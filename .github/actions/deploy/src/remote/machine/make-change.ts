@@ -3,7 +3,7 @@ import { type MachineChange, SYSCTL_FILE } from '../../planner/conditions/condit
 import makeChangeScript from './make-change.sh';
 
 /** The process name of the script that applies a fix to a machine, so that people can recognise it in `ps`. */
-export const FIX_SCRIPT_NAME = 'starrocks-ha-change';
+export const MACHINE_FIX_PROCESS_NAME = 'starrocks-ha-change';
 
 function words(change: MachineChange): readonly string[] {
   switch (change.kind) {
@@ -20,4 +20,10 @@ function words(change: MachineChange): readonly string[] {
 
 /** Returns the command that applies one fix to a machine. The script is constant; values are passed as arguments. */
 export const machineFixCommand = (change: MachineChange): string =>
-  ['sh', '-c', shellQuote(minifyScript(makeChangeScript)), FIX_SCRIPT_NAME, ...words(change).map(shellQuote)].join(' ');
+  [
+    'sh',
+    '-c',
+    shellQuote(minifyScript(makeChangeScript)),
+    MACHINE_FIX_PROCESS_NAME,
+    ...words(change).map(shellQuote),
+  ].join(' ');

@@ -7,7 +7,7 @@ import script from './metadata-image.sh';
 import { feFolderOnHost } from './requests.ts';
 
 /** A machine with an FE, and the connection to it. */
-export interface FeMachine {
+export interface FeHostWithConnection {
   readonly host: CompiledHost;
   readonly connection: Pick<StreamingConnection, 'attach'>;
 }
@@ -20,7 +20,7 @@ const FIRST_LINE = Buffer.from('\nstarrocks-ha image\n');
  * @param number the image's number, from an observation
  * @throws DeployError, at the latest after the last byte, if the archive is incomplete
  */
-export async function* readMetadataImage(machine: FeMachine, number: number): AsyncGenerator<Buffer> {
+export async function* readMetadataImage(machine: FeHostWithConnection, number: number): AsyncGenerator<Buffer> {
   const output = new PassThrough();
   const { input, succeeded } = await startScript(
     machine,
@@ -58,7 +58,7 @@ export const restoredMetadataFolder = (host: CompiledHost, backup: string): stri
  * @throws DeployError, or any error from reading the archive
  */
 export async function writeMetadataImage(
-  machine: FeMachine,
+  machine: FeHostWithConnection,
   folder: string,
   archive: AsyncIterable<Buffer>,
 ): Promise<void> {
@@ -77,7 +77,7 @@ export async function writeMetadataImage(
 }
 
 async function startScript(
-  { host, connection }: FeMachine,
+  { host, connection }: FeHostWithConnection,
   words: readonly string[],
   stdout: Writable,
 ): Promise<{ readonly input: Writable; readonly succeeded: Promise<void> }> {

@@ -5,19 +5,24 @@ import { shellQuote } from '../../base/shell-text.ts';
 import { becomeRootHint } from '../../planner/conditions/access.ts';
 import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
 import { allServicesOf, nodeServicesOf, openedPorts } from '../../planner/world/placement.ts';
-import { type DeployMarker, type LockOwner, type ObservedMachine, unknown } from '../../planner/world/world.ts';
-import { groupLines, parseImageEnv, parseJsonOrNull } from './command-output.ts';
 import {
-  foreignContainers,
+  type DeployMarker,
+  type LockOwner,
+  type ObservedMachine,
+  unknownWithReason,
+} from '../../planner/world/world.ts';
+import { parseImageEnv, parseJsonOrNull, splitIntoLineGroups } from './command-output.ts';
+import {
+  addConfFileToContainer,
   parseAdoptedContainers,
   parseDockerStatus,
   parseInspectedContainers,
-  parseLiveSettingsRecords,
   parseObservedConfFile,
-  withConfFile,
+  parseRuntimeConfigChangeRecords,
+  unmanagedStarRocksContainers,
 } from './docker-inspect.ts';
 import observeScript from './observe.sh';
-import { foreignProcesses, parseListeners } from './processes.ts';
+import { parsePortListeners, unmanagedStarRocksProcesses } from './processes.ts';
 import { parseBeData, parseDataMoveProgress, parseDisks, parseFeData } from './stored-data.ts';
 import { whyDockerIsUnfit } from './unfit-docker.ts';
 
@@ -27,7 +32,7 @@ const foldersFor = (folders: readonly { readonly use: string; readonly host: str
 /**
  * Returns the folder on a machine that holds this tool's state files for a service, such as `state/fe` or `state/be-1`.
  */
-export const stateFolder = (host: CompiledHost, name: ServiceName): string =>
+export const serviceStateFolder = (host: CompiledHost, name: ServiceName): string =>
   `${host.deploy_dir}/state/${name.replace('starrocks-', '')}`;
 
 /**
@@ -40,10 +45,10 @@ const stateCopyWithoutFe = ({ deploy_dir, fe_meta }: CompiledHost): string =>
 /** Facts that do not change within a run, so that later observations need not ask again. */
 export type CachedMachineFacts = Pick<ObservedMachine, 'docker' | 'images'>;
 
-export const NO_CACHED_FACTS: CachedMachineFacts = { docker: unknown('it was not asked yet'), images: {} };
+export const NO_CACHED_FACTS: CachedMachineFacts = { docker: unknownWithReason('it was not asked yet'), images: {} };
 
 /** Arguments of observe.sh for one host. */
-export function observeArguments(host: CompiledHost, before: CachedMachineFacts): string[] {
+export function observeScriptArguments(host: CompiledHost, before: CachedMachineFacts): string[] {
   const services = nodeServicesOf(host);
   const containers = allServicesOf(host);
   const one = (folders: string[]): string => folders[0] ?? '';
@@ -57,14 +62,14 @@ export function observeArguments(host: CompiledHost, before: CachedMachineFacts)
     'fe',
     // Look for FE metadata even on a machine without an FE: if an earlier FE left some, no new cluster may be created.
     host.fe === null ? (host.fe_meta ?? `${host.deploy_dir}/data/fe/meta`) : one(foldersFor(host.fe.folders, 'meta')),
-    stateFolder(host, 'starrocks-fe'),
+    serviceStateFolder(host, 'starrocks-fe'),
     host.fe === null ? stateCopyWithoutFe(host) : one(foldersFor(host.fe.folders, 'state-copy')),
     ...host.be.flatMap(({ name, folders }) => {
       const storage = foldersFor(folders, 'storage');
       return [
         'be',
         name,
-        stateFolder(host, name),
+        serviceStateFolder(host, name),
         one(foldersFor(folders, 'state-copy')),
         String(storage.length),
         ...storage,
@@ -85,23 +90,23 @@ export function observeArguments(host: CompiledHost, before: CachedMachineFacts)
 }
 
 /** Returns the read-only shell command that prints a machine's state: its containers, files, data folders and ports. */
-export const observeCommand = (host: CompiledHost): string =>
+export const readMachineStateCommand = (host: CompiledHost): string =>
   [
     ...(host.ssh.sudo ? ['sudo', '-n'] : []),
     'sh',
     '-c',
     shellQuote(observeScript),
     'sh',
-    ...observeArguments(host, NO_CACHED_FACTS).map(shellQuote),
+    ...observeScriptArguments(host, NO_CACHED_FACTS).map(shellQuote),
   ].join(' ');
 
 /**
  * Parses the output of observe.sh. Call it as soon as the output has arrived.
  * @param asked when the command was sent, in milliseconds since the epoch by the runner's clock
- * @param before the same value as for `observeArguments`
+ * @param before the same value as for `observeScriptArguments`
  * @throws DeployError E_SUDO, E_OBSERVE, E_LOGIN_SHELL, E_TOOLS, E_PERMISSION
  */
-export function parseObservation(
+export function parseObservedMachine(
   host: CompiledHost,
   cluster: ClusterJson,
   answer: ObserveOutput,
@@ -119,8 +124,8 @@ export function parseObservation(
   if (unseen.length > 0) throw unreadableDataError(host, [...new Set(unseen)]);
   const adopted = parseAdoptedContainers(text('adopted'), cluster.cluster);
   const inspected = parseInspectedContainers(found('inspected'), adopted, parseImageEnv(text('image-env')), {
-    settled: parseLiveSettingsRecords(text('live')),
-    declined: parseLiveSettingsRecords(text('declined')),
+    settled: parseRuntimeConfigChangeRecords(text('live')),
+    declined: parseRuntimeConfigChangeRecords(text('declined')),
     changing: text('changing'),
   });
   const containers = inspected.filter(({ cluster: name }) => name === cluster.cluster);
@@ -153,11 +158,11 @@ export function parseObservation(
       .filter(name => /^[0-9a-f]{64}$/.test(name)),
     containers: containers.map(({ container }) => container),
     by_hand: inspected.flatMap(({ cluster: name, hand }) =>
-      name === '' && hand !== null ? [withConfFile(hand, confs.get(hand.service) ?? null)] : [],
+      name === '' && hand !== null ? [addConfFileToContainer(hand, confs.get(hand.service) ?? null)] : [],
     ),
     strangers: [
-      ...foreignContainers(text('containers'), cluster.cluster, new Set(containers.map(({ id }) => id))),
-      ...foreignProcesses(text('starrocks'), pids),
+      ...unmanagedStarRocksContainers(text('containers'), cluster.cluster, new Set(containers.map(({ id }) => id))),
+      ...unmanagedStarRocksProcesses(text('starrocks'), pids),
     ],
     vacant: lines(text('vacant')),
     ...parseDataMoveProgress(text('copies'), Number(clock)),
@@ -166,7 +171,7 @@ export function parseObservation(
     ...(found('unmounted') !== null && { unmounted: lines(text('unmounted')) }),
     fe: parseFeData(text('fe')),
     be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host))),
-    listeners: parseListeners(host, text('listening'), text('holders'), pids),
+    listeners: parsePortListeners(host, text('listening'), text('holders'), pids),
     ...keepalivedOf(text('keepalived')),
     disks: parseDisks(text('disks'), text('df')),
     memory: Number(memory) * 1024,
@@ -278,7 +283,7 @@ function asCompiled(files: Record<string, string>, definitions: string): Record<
 
 const imagesOf = (text: string): Record<string, string | null> =>
   Object.fromEntries(
-    groupLines(text, 1).map(([line = '']) => {
+    splitIntoLineGroups(text, 1).map(([line = '']) => {
       const [reference = '', id = ''] = line.split(' ');
       return [reference, id === '' ? null : id];
     }),

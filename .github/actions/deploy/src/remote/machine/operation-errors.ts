@@ -127,7 +127,7 @@ const DETAIL_LINES = 12;
  * Returns the error for a failure of the command that the user asked to run before a reboot. That command may print
  * anything, so its output is not searched for known causes.
  */
-export const userCommandError = ({ address }: CompiledHost, code: number, output: string): DeployError =>
+export const preRebootCommandError = ({ address }: CompiledHost, code: number, output: string): DeployError =>
   new DeployError({
     code: 'E_COMMAND',
     host: address,

@@ -6,7 +6,7 @@ import { MACHINE_CONDITIONS } from '../../planner/conditions/all-conditions.ts';
 import {
   CONNECT_RESULTS,
   type ConnectResult,
-  type MachineTask,
+  type DeployTaskOnMachine,
   taskNeedsCondition,
 } from '../../planner/conditions/condition.ts';
 import probeScript from './probe.sh';
@@ -26,7 +26,7 @@ export type ProbeQuestion =
       readonly kind: 'machine';
       readonly address: string;
       readonly folder: string;
-      readonly before?: MachineTask;
+      readonly before?: DeployTaskOnMachine;
       /** The names of all machines, if the cluster addresses them by name. */
       readonly names?: readonly string[];
     };
@@ -77,7 +77,7 @@ const words = (question: ProbeQuestion): string[] => {
  * Returns the names of the facts that probe.sh must collect to check a machine before a task; all facts without a task.
  * Skips checks that need only the machine's usual state, which is always read.
  */
-const factsBefore = (task?: MachineTask): string[] => [
+const factsBefore = (task?: DeployTaskOnMachine): string[] => [
   ...commandsOf(
     MACHINE_CONDITIONS.filter(one => task === undefined || (one.asks !== null && taskNeedsCondition(task, one))),
   ).keys(),

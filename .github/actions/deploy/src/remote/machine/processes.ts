@@ -1,16 +1,16 @@
-import { isNameAddress } from '#compiler/contract/address.ts';
+import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { PortListener } from '../../planner/world/world.ts';
-import { groupLines } from './command-output.ts';
+import { splitIntoLineGroups } from './command-output.ts';
 
-export function parseListeners(
+export function parsePortListeners(
   host: CompiledHost,
   text: string,
   holders: string,
   pids: ReadonlyMap<string, string>,
 ): PortListener[] {
   const holderOf = new Map(
-    groupLines(holders, 4).map(([inode = '', ancestors = '', cgroup = '', name = '']) => {
+    splitIntoLineGroups(holders, 4).map(([inode = '', ancestors = '', cgroup = '', name = '']) => {
       return [
         inode,
         { owner: `${name || '?'} (${ancestors.split(' ')[0]})`, service: serviceOfProcess(ancestors, cgroup, pids) },
@@ -21,15 +21,15 @@ export function parseListeners(
     const [address = '', port, inode = ''] = line.split(' ');
     if (
       port === undefined ||
-      !listenerBlocksAddress(address, isNameAddress(host.address) ? host.ssh.host : host.address)
+      !socketConflictsWithHostAddress(address, isHostNameRatherThanIp(host.address) ? host.ssh.host : host.address)
     )
       return [];
     return [{ port: Number(port), ...(holderOf.get(inode) ?? { owner: '?', service: null }) }];
   });
 }
 
-export const foreignProcesses = (chains: string, pids: ReadonlyMap<string, string>): string[] =>
-  groupLines(chains, 3).flatMap(([ancestors = '', cgroup = '', name = '']) => {
+export const unmanagedStarRocksProcesses = (chains: string, pids: ReadonlyMap<string, string>): string[] =>
+  splitIntoLineGroups(chains, 3).flatMap(([ancestors = '', cgroup = '', name = '']) => {
     // Skip processes of our services, and all processes in containers: the list of containers reports those.
     if (serviceOfProcess(ancestors, cgroup, pids) !== null || containerIdsInCgroups(cgroup).length > 0 || name === '')
       return [];
@@ -54,7 +54,7 @@ function serviceOfProcess(ancestors: string, cgroup: string, pids: ReadonlyMap<s
  * hosts on 127.x.x.x: they share one machine, so only a socket on the host's own address or on all addresses counts.
  * @param hexadecimal the socket's local address, as /proc/net/tcp shows it
  */
-export function listenerBlocksAddress(hexadecimal: string, address: string): boolean {
+export function socketConflictsWithHostAddress(hexadecimal: string, address: string): boolean {
   if (!address.startsWith('127.') || /^0+$/.test(hexadecimal)) return true;
   const own = address.split('.').map(part => Number(part).toString(16).padStart(2, '0').toUpperCase());
   return hexadecimal.endsWith(own.reverse().join(''));

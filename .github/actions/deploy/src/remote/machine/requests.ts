@@ -1,11 +1,11 @@
 import { basename } from 'node:path';
 import { pack } from 'tar-stream';
 import {
+  AUXILIARY_SERVICE_DATA_FOLDERS,
   type ClusterJson,
   type CompiledHost,
   DEFAULT_BE_DOWN_TOLERANCE_SECONDS,
   type ServiceName,
-  TOOL_DATA_FOLDERS,
 } from '#compiler/contract/cluster-json.ts';
 import type { DataMove } from '../../planner/world/data-moves.ts';
 import type { MachineOperation } from '../../planner/world/machine-operations.ts';
@@ -15,7 +15,7 @@ import { type DeployMarker, type LockOwner, UPGRADE_SETTING_NAMES } from '../../
 import type { SessionRequest } from './frames.ts';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
-import { stateFolder } from './observation.ts';
+import { serviceStateFolder } from './observation.ts';
 import rebootScript from './reboot.sh';
 
 /** An operation that the shell on a machine (session.sh) carries out while the run holds that machine's lock. */
@@ -33,7 +33,7 @@ export interface DeployContext {
 }
 
 /** The timeout for the user's command before a reboot, such as an upgrade of all packages. */
-export const USER_COMMAND_SECONDS = 1800;
+export const PRE_REBOOT_COMMAND_TIMEOUT_SECONDS = 1800;
 /** How long to wait for an FE to exit gracefully. StarRocks ends it after 60 s (max_graceful_exit_time_second). */
 const GRACEFUL_EXIT_SECONDS = 90;
 
@@ -44,7 +44,7 @@ const GRACEFUL_EXIT_SECONDS = 90;
 const SLICE_SECONDS = '20';
 
 /** Whether the operation is a step in moving a node's data to another folder. Such a step may take many requests. */
-export const movesData = ({ kind }: SessionOperation): boolean =>
+export const isDataMoveOperation = ({ kind }: SessionOperation): boolean =>
   kind === 'copyData' || kind === 'moveData' || kind === 'leaveData';
 
 /**
@@ -98,10 +98,10 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     ...(reads_newer ? ['reads_newer true'] : []),
   ],
   writeDrain: ({ service, tablets }, host) => [
-    stateFolder(host, service),
+    serviceStateFolder(host, service),
     ...(tablets === null ? [] : [String(tablets)]),
   ],
-  writeBlacklisted: ({ service, frontends }, host) => [stateFolder(host, service), ...frontends],
+  writeBlacklisted: ({ service, frontends }, host) => [serviceStateFolder(host, service), ...frontends],
   copyMetadata: (operation, host) => [
     feFolderOnHost(host, 'meta'),
     operation.release,
@@ -144,14 +144,14 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   removeContainer: ({ service, expects }) => [service, expects],
   retire: ({ service, folders }, host, deployed) => [
     marker(deployed),
-    stateFolder(host, service),
+    serviceStateFolder(host, service),
     copyOf(host, service),
     ...folders,
   ],
   forgetDisks: ({ service, folders }, host) => {
     const lost = foldersOf(host, service).filter(({ use, host: path }) => use === 'storage' && folders.includes(path));
     const names = lost.flatMap(folder => [basename(folder.container), folder.host]);
-    return [service, stateFolder(host, service), copyOf(host, service), ...names];
+    return [service, serviceStateFolder(host, service), copyOf(host, service), ...names];
   },
   copyData: ({ service, tablets, folders }) => [service, SLICE_SECONDS, String(tablets), ...pairsOf(folders)],
   moveData: (operation, _, { cluster }) => [
@@ -165,7 +165,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   leaveData: ({ service, copies }) => [service, ...copies.map(({ path }) => path)],
   planReboot: () => [],
   awaitInhibitors: () => [],
-  runCommand: ({ command }) => [String(USER_COMMAND_SECONDS), command],
+  runCommand: ({ command }) => [String(PRE_REBOOT_COMMAND_TIMEOUT_SECONDS), command],
   reboot: ({ services }) => services,
   endReboot: () => [],
 };
@@ -233,7 +233,7 @@ function dataMounts(host: CompiledHost, name: ServiceName): string[] {
   const tool = host.tools?.find(one => one.name === name);
   return [
     ...data.map(folder => `${folder.container} ${folder.host}`),
-    ...(tool === undefined ? [] : [`${TOOL_DATA_FOLDERS[tool.kind]} ${tool.data}`]),
+    ...(tool === undefined ? [] : [`${AUXILIARY_SERVICE_DATA_FOLDERS[tool.kind]} ${tool.data}`]),
   ];
 }
 
@@ -247,7 +247,7 @@ const copiesOf = ({ fe, be }: CompiledHost): string[] =>
   );
 
 const copyOf = (host: CompiledHost, service: ServiceName): string =>
-  foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ?? stateFolder(host, service);
+  foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ?? serviceStateFolder(host, service);
 
 function marker({ cluster, owner, repository }: DeployContext): string {
   const { commit, run } = owner;

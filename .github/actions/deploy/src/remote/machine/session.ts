@@ -9,20 +9,20 @@ import type { SshCounters } from '../ssh/counters.ts';
 import containersScript from './containers.sh';
 import definitionsScript from './definitions.sh';
 import filesScript from './files.sh';
-import { FrameChannel, type SessionRequest, type SessionResponse } from './frames.ts';
+import { type SessionRequest, type SessionResponse, ShellRequestChannel } from './frames.ts';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
-import { type CachedMachineFacts, observeArguments, parseObservation } from './observation.ts';
+import { type CachedMachineFacts, observeScriptArguments, parseObservedMachine } from './observation.ts';
 import observeScript from './observe.sh';
-import { operationError, userCommandError } from './operation-errors.ts';
+import { operationError, preRebootCommandError } from './operation-errors.ts';
 import rebootScript from './reboot.sh';
 import {
   type DeployContext,
   gracefulExitSeconds,
-  movesData,
+  isDataMoveOperation,
+  PRE_REBOOT_COMMAND_TIMEOUT_SECONDS,
   type SessionOperation,
   sessionRequestFor,
-  USER_COMMAND_SECONDS,
 } from './requests.ts';
 import sessionScript from './session.sh';
 
@@ -62,7 +62,7 @@ const PARTS = [filesScript, definitionsScript, containersScript, sessionScript];
  * The full source of the shell that runs operations on a machine, including the scripts that are normally sent only on
  * demand.
  */
-export const FULL_SESSION_SOURCE = `${moveDataScript}${notesScript}${rebootScript}${PARTS.join('')}`;
+export const SESSION_SCRIPT_WITH_ALL_OPERATIONS = `${moveDataScript}${notesScript}${rebootScript}${PARTS.join('')}`;
 /**
  * The script that starts the shell for operations on a machine. Its first line must stay, because unlock.sh finds the
  * process by it.
@@ -92,7 +92,7 @@ export async function openMachineSession(
     host.deploy_dir,
     String(context.silenceSeconds ?? SILENCE_SECONDS),
     minifyScript(observeScript),
-    ...observeArguments(host, context.before),
+    ...observeScriptArguments(host, context.before),
   ];
   const command = [
     ...(host.ssh.sudo ? ['sudo', '-n'] : []),
@@ -103,7 +103,7 @@ export async function openMachineSession(
     ...words.map(shellQuote),
   ].join(' ');
   const { stream, stderr } = await connection.open(command);
-  const frames = new FrameChannel(stream, stderr, nonce, host.address);
+  const frames = new ShellRequestChannel(stream, stderr, nonce, host.address);
   const { query, pull } = context.cluster.timeouts;
   const ready = await frames.answer('the session was started', query);
   if (ready.code !== 0) throw operationError(host, 'starting the session', ready.output.toString());
@@ -114,7 +114,7 @@ export async function openMachineSession(
   };
   const say = (output: Buffer): string => redactText(output.toString(), context.secrets);
   const parse = (stdout: Buffer, asked: number, code = 0): ObservedMachine =>
-    parseObservation(host, context.cluster, { stdout, stderr: '', code }, asked, context.before);
+    parseObservedMachine(host, context.cluster, { stdout, stderr: '', code }, asked, context.before);
   const observe = async (): Promise<ObservedMachine> => {
     const asked = Date.now();
     const { code, output } = await ask({ op: 'observe', words: [] }, 'it was being checked', query);
@@ -127,16 +127,17 @@ export async function openMachineSession(
   ): Promise<void> => {
     const title = operationText(operation);
     const limit = operation.kind === 'pull' ? pull + 60 : OPERATION_SECONDS + gracefulExitSeconds(operation);
-    const more = operation.kind === 'runCommand' || movesData(operation) ? USER_COMMAND_SECONDS : 0;
+    const more =
+      operation.kind === 'runCommand' || isDataMoveOperation(operation) ? PRE_REBOOT_COMMAND_TIMEOUT_SECONDS : 0;
     const { code, output } = await ask(request, `it was busy with ${title}`, limit + more);
-    const [, percent, size] = /^more (\d+) (\d+)$/m.exec(movesData(operation) ? output.toString() : '') ?? [];
+    const [, percent, size] = /^more (\d+) (\d+)$/m.exec(isDataMoveOperation(operation) ? output.toString() : '') ?? [];
     if (code === 0 && percent !== undefined) {
       told(`${percent} % of ${size} GB`);
       return begin(request, operation, told);
     }
     if (code === 0) return;
     throw operation.kind === 'runCommand'
-      ? userCommandError(host, code, say(output))
+      ? preRebootCommandError(host, code, say(output))
       : operationError(host, title, say(output));
   };
   return {
@@ -156,7 +157,7 @@ export async function openMachineSession(
       const done = begin(await sessionRequestFor(operation, host, context), operation, told);
       // Wait for a move of data folders to finish before observing the machine. A move takes many requests, and the
       // observation would otherwise run between two of them.
-      if (movesData(operation)) await done;
+      if (isDataMoveOperation(operation)) await done;
       const seen = observe().catch(() => null);
       await done;
       return seen;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
-import { type Known, known, type ObservedMachine } from '../../planner/world/world.ts';
+import { type KnownOrUnknown, knownValue, type ObservedMachine } from '../../planner/world/world.ts';
 import type { MachineConnections } from './connections.ts';
 import type { SessionOperation } from './requests.ts';
 import { ImageSender } from './send-image.ts';
@@ -71,14 +71,14 @@ export class MachineSessions {
   }
 
   /** Observes a machine again; null if it has no session. */
-  async observe(address: string): Promise<Known<ObservedMachine> | null> {
+  async observe(address: string): Promise<KnownOrUnknown<ObservedMachine> | null> {
     const there = this.#open.get(address);
     if (there === undefined) return null;
     const after = this.#after.get(address);
     this.#after.delete(address);
-    if (after?.machine != null && performance.now() - after.at < FRESH_MS) return known(after.machine);
+    if (after?.machine != null && performance.now() - after.at < FRESH_MS) return knownValue(after.machine);
     try {
-      return known(await there.session.observe());
+      return knownValue(await there.session.observe());
     } catch (error) {
       return this.#connections.failed(address, error);
     }
@@ -167,7 +167,7 @@ const notLocked = (address: string): DeployError =>
     hint: 'Deploy again.',
   });
 
-const notBack = (address: string, seen: Known<ObservedMachine>): DeployError =>
+const notBack = (address: string, seen: KnownOrUnknown<ObservedMachine>): DeployError =>
   new DeployError({
     code: 'E_NOT_BACK',
     host: address,

@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import type { BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import {
   type BeData,
-  type DataCopy,
+  type DataFolderCopy,
   type Disk,
   type FeData,
   type LostFolder,
@@ -10,7 +10,7 @@ import {
   UPGRADE_SETTING_NAMES,
   type UpgradeSettings,
 } from '../../planner/world/world.ts';
-import { groupLines } from './command-output.ts';
+import { splitIntoLineGroups } from './command-output.ts';
 
 export function parseFeData(text: string): FeData {
   const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
@@ -112,7 +112,7 @@ const NEAR_SECONDS = 3600;
  * @param clock the machine's time, in seconds
  */
 export function parseDataMoveProgress(text: string, clock: number): Pick<ObservedMachine, 'copies'> {
-  const copies = text.split(/^copy /m).flatMap((part): DataCopy[] => {
+  const copies = text.split(/^copy /m).flatMap((part): DataFolderCopy[] => {
     const path = part.split('\n', 1)[0] ?? '';
     const word = (name: string): string | undefined => new RegExp(`^${name} (.+)$`, 'm').exec(part)?.[1];
     const [from, aside, tablets] = [word('from'), word('aside'), word('tablets')];
@@ -130,7 +130,7 @@ export function parseDataMoveProgress(text: string, clock: number): Pick<Observe
  */
 export function parseDisks(folders: string, table: string): Disk[] {
   const rows = table.split('\n').slice(1);
-  return groupLines(folders, 2).map(([path = '', access], index) => {
+  return splitIntoLineGroups(folders, 2).map(([path = '', access], index) => {
     // Match from the right: the name of a network share may contain blanks.
     const [, total = '0', free = '0', mount] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(rows[index] ?? '') ?? [];
     return {

@@ -9,14 +9,14 @@ import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import {
   compareWithCompiled,
   type FileDifference,
-  type FoundFile,
   filesOfLastCompile,
+  type GeneratedFileOnDisk,
 } from '#compiler/stale/difference.ts';
 import { gitPatch } from '#compiler/stale/render.ts';
 import { DeployError } from '../../base/error.ts';
 
 /** The difference between `generated/` and what the cluster file compiles to. */
-export interface GeneratedCheck {
+export interface GeneratedFolderDiff {
   readonly diagnostics: readonly Diagnostic[];
   /** Paths that differ; [] also if the cluster file does not compile. */
   readonly differences: readonly FileDifference[];
@@ -25,7 +25,7 @@ export interface GeneratedCheck {
 }
 
 /** Compiles the cluster file and compares the result with generated/. @throws DeployError E_NO_CLUSTER_FILE */
-export async function checkGenerated(clusterFile: string, generated: string): Promise<GeneratedCheck> {
+export async function diffGeneratedFolder(clusterFile: string, generated: string): Promise<GeneratedFolderDiff> {
   const text = await readFile(clusterFile).catch((error: NodeJS.ErrnoException) => {
     throw new DeployError({
       code: 'E_NO_CLUSTER_FILE',
@@ -55,7 +55,7 @@ export async function checkGenerated(clusterFile: string, generated: string): Pr
  * @throws DeployError E_NO_CLUSTER_FILE, E_INVALID_CLUSTER, E_STALE_GENERATED
  */
 export async function assertGeneratedIsFresh(clusterFile: string, generated: string): Promise<void> {
-  const { diagnostics, differences } = await checkGenerated(clusterFile, generated);
+  const { diagnostics, differences } = await diffGeneratedFolder(clusterFile, generated);
   const errors = diagnostics.filter(diagnostic => diagnostic.severity === 'error');
   const [first] = errors;
   if (first !== undefined) {
@@ -76,14 +76,14 @@ export async function assertGeneratedIsFresh(clusterFile: string, generated: str
 }
 
 /** Reads all files under a folder, by relative path. Returns an empty map if the folder does not exist. */
-export async function readGeneratedTree(folder: string): Promise<Map<string, FoundFile>> {
+export async function readGeneratedTree(folder: string): Promise<Map<string, GeneratedFileOnDisk>> {
   const entries = await readdir(folder, { withFileTypes: true, recursive: true }).catch(
     (error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return [];
       throw error;
     },
   );
-  const found = new Map<string, FoundFile>();
+  const found = new Map<string, GeneratedFileOnDisk>();
   for (const entry of entries) {
     const path = join(entry.parentPath, entry.name);
     if (entry.isDirectory()) continue;

@@ -25,8 +25,8 @@ interface ComparedPaths {
  * Works out what a deploy would change, by comparing generated/ at the commit `base` with generated/ on disk.
  * @throws DeployError E_BASE, E_GENERATED_BROKEN
  */
-export async function reviewAgainstCommit(base: string, input: ComparedPaths) {
-  const headFiles = textsByPathOfTree(await readGeneratedTree(input.generated));
+export async function reviewChangesSinceCommit(base: string, input: ComparedPaths) {
+  const headFiles = fileTextsByPath(await readGeneratedTree(input.generated));
   const head = clusterJsonFromFiles(headFiles, input.generated);
   const baseFiles = await readBaseTree(base, input.generated, head.cluster);
   const before = baseFiles.has('cluster.json')
@@ -46,13 +46,13 @@ export async function reviewAgainstCommit(base: string, input: ComparedPaths) {
 /** Reads the compiled folder of the base commit, even if the cluster's files have moved in the repository since. */
 async function readBaseTree(base: string, generated: string, cluster: string): Promise<Map<string, string>> {
   const clone = process.cwd();
-  const there = await readTreeAtCommit(clone, base, generated);
+  const there = await readGeneratedFilesAtCommit(clone, base, generated);
   if (there.size > 0) return there;
   const moved = (await clustersOfCommit(clone, base)).find(({ name }) => name === cluster);
-  return moved === undefined ? there : readTreeAtCommit(clone, base, moved.generated);
+  return moved === undefined ? there : readGeneratedFilesAtCommit(clone, base, moved.generated);
 }
 
-export const textsByPathOfTree = (tree: Awaited<ReturnType<typeof readGeneratedTree>>): Map<string, string> =>
+export const fileTextsByPath = (tree: Awaited<ReturnType<typeof readGeneratedTree>>): Map<string, string> =>
   new Map([...tree].flatMap(([path, { text }]) => (text === null ? [] : [[path, text] as const])));
 
 export function clusterJsonFromFiles(files: ReadonlyMap<string, string>, where: string): ClusterJson {
@@ -74,7 +74,11 @@ const COMMIT = /^[0-9a-f]{40}$/;
  * @param generated relative to the clone
  * @throws DeployError E_BASE
  */
-export async function readTreeAtCommit(clone: string, commit: string, generated: string): Promise<Map<string, string>> {
+export async function readGeneratedFilesAtCommit(
+  clone: string,
+  commit: string,
+  generated: string,
+): Promise<Map<string, string>> {
   if (!COMMIT.test(commit)) throw baseCommitError(commit, 'is not a commit id');
   const git = (...args: string[]) => runProgram('git', args, { cwd: clone });
   if ((await git('cat-file', '-e', `${commit}^{commit}`)).exitCode !== 0)
@@ -106,7 +110,7 @@ async function readFileAtCommit(clone: string, commit: string, path: string): Pr
  * If HEAD is a merge of `head` into another commit, like GitHub's trial merge of a pull request, returns that other
  * commit; otherwise null.
  */
-export async function trialMergeBase(clone: string, head: string): Promise<string | null> {
+export async function baseOfPullRequestMergeCommit(clone: string, head: string): Promise<string | null> {
   const { exitCode, stdout } = await runProgram('git', ['rev-list', '--parents', '-n', '1', 'HEAD'], { cwd: clone });
   const [, first, second, ...more] = exitCode === 0 ? stdout.trim().split(' ') : [];
   return first !== undefined && second === head && more.length === 0 ? first : null;

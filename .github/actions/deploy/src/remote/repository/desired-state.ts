@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hostFolder } from '#compiler/contract/address.ts';
+import { generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { DIGESTS_FILE, type KnownDigests, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
+import { DIGESTS_FILE, parseDigestsFile, type RecordedDigestsByService } from '#compiler/emit/kept-digests.ts';
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 
 /** The content of `generated/`: cluster.json, and the bytes of every host's files. */
@@ -13,7 +13,7 @@ export interface DesiredState {
   /** The compiled files' contents, by machine address and then by path. */
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
   /** The configuration hashes (digests) that earlier releases of this tool gave to containers; absent if unknown. */
-  readonly digests?: KnownDigests;
+  readonly digests?: RecordedDigestsByService;
 }
 
 export const RECOMPILE_HINT = 'Run `npm run compile` and commit generated/. Never edit files there by hand.';
@@ -62,7 +62,7 @@ async function readHost(
   const problems: Problem[] = [];
   const files = new Map<string, Buffer>();
   for (const file of host.files) {
-    const path = join(folder, hostFolder(host.address), file.path);
+    const path = join(folder, generatedHostFolderPath(host.address), file.path);
     const bytes = await readFile(path).catch(() => null);
     const found = bytes === null ? null : createHash('sha256').update(bytes).digest('hex');
     if (bytes !== null && found === file.sha256) {

@@ -59,7 +59,7 @@ const VARIABLE_LINE_FILTER = '-G^    "[a-z0-9_]+": "';
  * Finds the global variables that were removed from cluster.yaml, with the values that they had there.
  * @param generated the compiled folder, inside a clone
  */
-export async function findRemovedVariables(
+export async function findRemovedGlobalVariables(
   generated: string,
   desired: ClusterJson,
 ): Promise<Pick<World, 'old_variables'>> {

@@ -8,7 +8,7 @@ export async function gitOutput(generated: string, ...args: string[]): Promise<s
 }
 
 /** Returns the path of a file in the compiled folder, relative to the folder in which `gitOutput` runs. */
-export const gitPathInGenerated = (generated: string, path: string): string =>
+export const gitPathOfGeneratedFile = (generated: string, path: string): string =>
   `${basename(resolve(generated))}/${path}`;
 
 /** The maximum number of commits that one search reads. */
@@ -31,11 +31,11 @@ export async function commitsChangingPath(
     how,
     `--max-count=${most}`,
     '--',
-    gitPathInGenerated(generated, path),
+    gitPathOfGeneratedFile(generated, path),
   );
   return log?.split('\n').filter(line => line !== '') ?? [];
 }
 
 /** Returns the text of cluster.json as of a commit; null if that commit has none. */
 export const readClusterJsonAtCommit = (generated: string, commit: string): Promise<string | null> =>
-  gitOutput(generated, 'show', `${commit}:./${gitPathInGenerated(generated, 'cluster.json')}`);
+  gitOutput(generated, 'show', `${commit}:./${gitPathOfGeneratedFile(generated, 'cluster.json')}`);

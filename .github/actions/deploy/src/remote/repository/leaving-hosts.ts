@@ -1,7 +1,7 @@
-import { compareAddresses, hostFolder } from '#compiler/contract/address.ts';
+import { compareAddresses, generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson, readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
-import { hasNoNodes, isTool, nodeServicesOf } from '../../planner/world/placement.ts';
+import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../../planner/world/placement.ts';
 import type { World } from '../../planner/world/world.ts';
 import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';
 
@@ -11,7 +11,11 @@ import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';
  * StarRocks never lists a monitoring-only machine, so such a machine is taken from the last deployed commit.
  * @param generated the compiled folder, inside a clone
  */
-export async function findLeavingHosts(generated: string, desired: ClusterJson, world: World): Promise<CompiledHost[]> {
+export async function findHostsAwaitingRemoval(
+  generated: string,
+  desired: ClusterJson,
+  world: World,
+): Promise<CompiledHost[]> {
   const missing = undeclared(desired, world);
   const [hosts, watchers] = await Promise.all([
     Promise.all([...missing].map(([address, wanted]) => leavingHostAt(generated, desired, address, wanted))),
@@ -45,8 +49,8 @@ function undeclared(desired: ClusterJson, world: World): Map<string, IsStillKnow
     const { address } = host;
     const answer = world.hosts[address];
     for (const { service } of answer?.known === true ? answer.value.containers : []) {
-      // Skip tools such as Prometheus: `removeTools` removes their containers without their earlier configuration.
-      if (isTool(service)) continue;
+      // Skip tools such as Prometheus: `removeUndeclaredProxiesAndMonitoring` removes their containers without their earlier configuration.
+      if (isProxyOrMonitoringService(service)) continue;
       if (nodeServicesOf(host).every(one => one.name !== service)) add(address, (_, name) => name === service);
     }
   }
@@ -95,7 +99,11 @@ async function leavingHostAt(
 
 /** Yields the host as compiled at HEAD, then before each commit that removed one of its services, newest first. */
 async function* earlierVersionsOfHost(generated: string, address: string): AsyncGenerator<CompiledHost> {
-  const removals = await commitsChangingPath(generated, `${hostFolder(address)}/starrocks-*.env`, '--diff-filter=D');
+  const removals = await commitsChangingPath(
+    generated,
+    `${generatedHostFolderPath(address)}/starrocks-*.env`,
+    '--diff-filter=D',
+  );
   for (const commit of ['HEAD', ...removals.map(removal => `${removal}^`)]) {
     const text = await readClusterJsonAtCommit(generated, commit);
     const host = text === null ? null : readCompiledHost(text, address);

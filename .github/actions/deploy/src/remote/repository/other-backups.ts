@@ -1,10 +1,10 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
 import type { ProcessEnvironment } from '../github/client.ts';
-import { secretValue } from './secrets.ts';
+import { secretWithoutTrailingNewline } from './secrets.ts';
 
 /** The location and the keys of another cluster's backups. */
-export interface OtherClusterBackups {
+export interface ExternalBackupSource {
   /** `backup.location` and `cluster` of its cluster.yaml. */
   readonly location: string;
   readonly cluster: string;
@@ -24,11 +24,11 @@ const LOCATION_PROPERTY = /^aws\.s3\.(endpoint|region|enable_ssl|enable_path_sty
  * @returns null if `from` is only the name of a backup
  * @throws DeployError E_INPUT, E_SECRET_MISSING
  */
-export function parseOtherClusterBackups(
+export function parseExternalBackupSource(
   from: string,
   { backup }: ClusterJson,
   env: ProcessEnvironment,
-): OtherClusterBackups | null {
+): ExternalBackupSource | null {
   if (!from.includes('/')) return null;
   const [, location, cluster, name = ''] =
     /^(s3:\/\/[^/]+.*?)\/([a-z0-9_-]+)(?:\/(\d{8}T\d{6}Z))?\/*$/.exec(from) ?? [];
@@ -53,7 +53,10 @@ export function parseOtherClusterBackups(
       hint: 'Set RESTORE_REGION for AWS, or RESTORE_ENDPOINT for another service.',
     });
   }
-  const [id, key] = [secretValue(env['RESTORE_ACCESS_KEY']), secretValue(env['RESTORE_SECRET_KEY'])];
+  const [id, key] = [
+    secretWithoutTrailingNewline(env['RESTORE_ACCESS_KEY']),
+    secretWithoutTrailingNewline(env['RESTORE_SECRET_KEY']),
+  ];
   if (id === '' || key === '') {
     throw new DeployError({
       code: 'E_SECRET_MISSING',

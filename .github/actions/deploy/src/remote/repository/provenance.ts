@@ -8,7 +8,7 @@ import { gitUrlRepository } from '../github/server.ts';
  * Who started a run, from where, and for which commit. It is stored on every machine that the run changes, and shown to
  * runs that wait for the lock.
  */
-export interface Provenance {
+export interface RunProvenance {
   /** `owner/name`, or '' outside git. */
   readonly repository: string;
   /** 40 hex digits, or '' outside git. */
@@ -33,7 +33,7 @@ export async function readProvenance(
   folder: string,
   env: ProcessEnvironment,
   deployed: readonly string[] = [],
-): Promise<Provenance> {
+): Promise<RunProvenance> {
   const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id, GITHUB_SERVER_URL: server, GITHUB_ACTOR: actor } = env;
   const commit = (await git(folder, 'rev-parse', 'HEAD')) ?? '';
   if (repository !== undefined && id !== undefined) {
@@ -77,9 +77,9 @@ export async function headOfMain(
  * @param head called only if it matters
  * @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT
  */
-export async function checkMayReplaceDeployment(
+export async function assertSameRepoAndNewerCommit(
   folder: string,
-  ours: Provenance,
+  ours: RunProvenance,
   host: string,
   marker: DeployMarker,
   head: () => Promise<string | null>,

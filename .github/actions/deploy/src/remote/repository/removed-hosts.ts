@@ -1,7 +1,7 @@
 import { splitHostFilePath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
-import { gitOutput, gitPathInGenerated, MAX_HISTORY_COMMITS, readClusterJsonAtCommit } from './git-history.ts';
+import { gitOutput, gitPathOfGeneratedFile, MAX_HISTORY_COMMITS, readClusterJsonAtCommit } from './git-history.ts';
 
 /**
  * How far back in git to look for machines that were removed from cluster.yaml. A machine that has been off for longer
@@ -11,7 +11,7 @@ const MAX_REMOVAL_AGE = '90.days';
 
 /** Returns the machines that were removed from cluster.yaml, as last compiled in git, newest removal first. */
 export async function findRemovedHosts(generated: string, { hosts }: ClusterJson): Promise<CompiledHost[]> {
-  const files = gitPathInGenerated(generated, 'hosts/*/docker-compose.yml');
+  const files = gitPathOfGeneratedFile(generated, 'hosts/*/docker-compose.yml');
   const wanted = [
     `--since=${MAX_REMOVAL_AGE}`,
     `--max-count=${MAX_HISTORY_COMMITS}`,
@@ -22,7 +22,7 @@ export async function findRemovedHosts(generated: string, { hosts }: ClusterJson
   const [log, now] = await Promise.all([
     gitOutput(generated, 'log', '--format=commit %H', ...wanted, '--', files),
     // Also list the hosts at HEAD, to find removals that are not committed yet.
-    gitOutput(generated, 'ls-tree', '-r', '--name-only', 'HEAD', '--', gitPathInGenerated(generated, 'hosts/')),
+    gitOutput(generated, 'ls-tree', '-r', '--name-only', 'HEAD', '--', gitPathOfGeneratedFile(generated, 'hosts/')),
   ]);
   const found = new Map<string, CompiledHost>();
   let commit = 'HEAD';

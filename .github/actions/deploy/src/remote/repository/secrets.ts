@@ -8,7 +8,7 @@ import type { ProcessEnvironment } from '../github/client.ts';
 import type { DesiredState } from './desired-state.ts';
 
 /** Returns a secret without the trailing line break that `echo` and editors add; '' if it is unset. */
-export const secretValue = (saved: string | undefined): string => saved?.replace(/[\r\n]+$/, '') ?? '';
+export const secretWithoutTrailingNewline = (saved: string | undefined): string => saved?.replace(/[\r\n]+$/, '') ?? '';
 
 /** Returns the environment variables that cluster.yaml names for secrets, except that of the StarRocks password. */
 const secretVariablesByUse = ({ hosts, registry_login, shared_data, backup }: ClusterJson) => ({
@@ -34,7 +34,7 @@ export function readServiceSecrets(
   env: ProcessEnvironment,
 ): Readonly<Record<string, string>> {
   const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariablesByUse(cluster);
-  const given = (name: string) => [name, secretValue(env[name])] as const;
+  const given = (name: string) => [name, secretWithoutTrailingNewline(env[name])] as const;
   const { usesBucket, startsServices, appliesAll } = VERBS[mode];
   if (!usesBucket && (!startsServices || dryRun))
     return Object.fromEntries([...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
@@ -72,7 +72,7 @@ const CAN_BE_MASKED = /^(?=.*[^a-z]).{8,}$/;
 export function secretValuesToMask(desired: DesiredState, env: ProcessEnvironment): string[] {
   const { cluster } = desired;
   const names = new Set([cluster.password_env ?? [], ...Object.values(secretVariablesByUse(cluster))].flat());
-  const values = [...names].map(name => secretValue(env[name])).filter(value => value !== '');
+  const values = [...names].map(name => secretWithoutTrailingNewline(env[name])).filter(value => value !== '');
   return [...values, ...confSecrets(desired)];
 }
 

@@ -3,12 +3,12 @@ import {
   describeFileChanges,
   isKeyValueFile,
 } from '../../planner/world/describe-changes.ts';
-import { findLiveChanges, findMemoryChanges, type MachineFileReader } from '../../planner/world/live-changes.ts';
-import { containerAt, nodeKey, type World } from '../../planner/world/world.ts';
+import { findLiveSettingChanges, findMemoryChanges, type MachineFileReader } from '../../planner/world/live-changes.ts';
+import { findNodeContainer, nodeKey, type World } from '../../planner/world/world.ts';
 import type { DesiredState } from './desired-state.ts';
 
 /** Returns lookups for the text of each file: as this deploy wants it, and as the machine has it now. */
-export function wantedAndCurrentFileTexts(
+export function desiredAndDeployedFileReaders(
   { files }: DesiredState,
   { hosts }: World,
 ): { readonly wanted: MachineFileReader; readonly now: MachineFileReader } {
@@ -21,13 +21,13 @@ export function wantedAndCurrentFileTexts(
 }
 
 /** Compares the conf, env and Compose files on the machines with those of this deploy. */
-export function settingsToChange(
+export function diffSettingsAgainstMachines(
   desired: DesiredState,
   world: World,
 ): Pick<World, 'changed_settings' | 'changed_definitions' | 'live_changes' | 'memory_changes'> {
   const { cluster, digests: known = new Map() } = desired;
   const { hosts } = world;
-  const { wanted, now } = wantedAndCurrentFileTexts(desired, world);
+  const { wanted, now } = desiredAndDeployedFileReaders(desired, world);
   const changed = cluster.hosts.flatMap(({ address, files: declared }) =>
     declared.flatMap(({ path, service }) => {
       const [before, after] =
@@ -38,11 +38,11 @@ export function settingsToChange(
     }),
   );
   const limitNow = (address: string, { name }: { readonly name: string }): number =>
-    containerAt(hosts, nodeKey(address, name))?.memory ?? 0;
+    findNodeContainer(hosts, nodeKey(address, name))?.memory ?? 0;
   return {
     changed_settings: Object.fromEntries(changed),
     changed_definitions: describeContainerDefinitionChanges(cluster.hosts, { now, wanted }),
-    live_changes: findLiveChanges(cluster, { wanted, now, known }, { hosts }),
+    live_changes: findLiveSettingChanges(cluster, { wanted, now, known }, { hosts }),
     memory_changes: findMemoryChanges(cluster, { wanted, now, limitNow, known }, { hosts }),
   };
 }

@@ -54,7 +54,7 @@ export class Keyring {
 }
 
 /** Offers keys to a machine one by one during a login. */
-export class KeyOffer {
+export class SshKeyNegotiator {
   readonly #username: string;
   readonly #left: LoginKey[];
   readonly #offered: LoginKey[] = [];
@@ -143,7 +143,7 @@ const fingerprintSuffix = ({ publicKey }: LoginKey): string =>
   publicKey === null ? '' : ` (${keyFingerprint(publicKey)})`;
 
 /** Returns a sentence, with a leading space, about keys that were found but cannot be used; '' if there are none. */
-export const unusableKeysNote = (unusable: readonly string[]): string =>
+export const unsupportedSshKeysSentence = (unusable: readonly string[]): string =>
   unusable.length === 0 ? '' : ` \`ssh\` may log in with ${unusable.join(' and ')}, but this program cannot.`;
 
 /** Tells the user what to do when a machine rejects all these keys. */
@@ -152,5 +152,5 @@ export function rejectedKeysHint(credentials: SshCredentials): string {
   const its = keys.length > 1 ? 'the public key of one of them' : 'its public key';
   const there = `Put ${its} into ~/.ssh/authorized_keys of that user on that machine, or correct \`ssh.user\`.`;
   if (!(credentials instanceof Keyring)) return there;
-  return `${there}${unusableKeysNote(unusable)} \`--identity FILE\` chooses another key. ${SSH_CONFIG_NOT_READ_HINT}`;
+  return `${there}${unsupportedSshKeysSentence(unusable)} \`--identity FILE\` chooses another key. ${SSH_CONFIG_NOT_READ_HINT}`;
 }

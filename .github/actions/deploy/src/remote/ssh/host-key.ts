@@ -12,7 +12,7 @@ import {
   knownKeysOf,
   sshHostName,
 } from './known-hosts.ts';
-import { TEMPORARY_REFUSAL_HINT, watchForRefusalLine } from './login-failure.ts';
+import { captureSshdRefusalMessage, TEMPORARY_REFUSAL_HINT } from './login-failure.ts';
 import { readSshStrings } from './ssh-string.ts';
 
 /** The verification of one machine's SSH host key against cluster.yaml or known_hosts. */
@@ -174,7 +174,7 @@ export function fetchHostKey(
       },
       sock: stream as NonNullable<ConnectConfig['sock']>,
     });
-    words = watchForRefusalLine(stream);
+    words = captureSshdRefusalMessage(stream);
   }).finally(() => {
     clearTimeout(timer);
     client.destroy();

@@ -1,7 +1,13 @@
 import type { Duplex } from 'node:stream';
 import type { SshAccess } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
-import { describeKeys, type KeyOffer, keyringOf, rejectedKeysHint, type SshCredentials } from './credentials.ts';
+import {
+  describeKeys,
+  keyringOf,
+  rejectedKeysHint,
+  type SshCredentials,
+  type SshKeyNegotiator,
+} from './credentials.ts';
 import { sshHostName } from './known-hosts.ts';
 import type { LoginKey } from './own-key.ts';
 
@@ -32,7 +38,7 @@ export interface SshError extends Error {
 
 interface KeyRefusal {
   readonly credentials: SshCredentials;
-  readonly offer: KeyOffer;
+  readonly offer: SshKeyNegotiator;
   /** The error of ssh-agent or of a locked key if the machine accepted a key that then could not sign; otherwise ''. */
   readonly unsigned: string;
 }
@@ -80,7 +86,7 @@ export function loginError(error: SshError, { address, host, port }: SshTarget, 
     });
   }
   if (words !== '' || /before handshake|before .*complete/i.test(message) || code === 'ECONNRESET')
-    return earlyCloseError(address, name, message, words);
+    return closedBeforeLoginError(address, name, message, words);
   return sshUnreachableError(address, name, typeof code === 'string' ? code : message);
 }
 
@@ -88,7 +94,7 @@ export function loginError(error: SshError, { address, host, port }: SshTarget, 
  * Returns the error for an SSH server that closed the connection before the login was complete.
  * @param words the line that the server sent instead of its SSH greeting, or ''
  */
-export function earlyCloseError(address: string, name: string, why: string, words: string): DeployError {
+export function closedBeforeLoginError(address: string, name: string, why: string, words: string): DeployError {
   const problem: Problem = {
     code: 'E_CONNECTION_REFUSED_EARLY',
     host: address,
@@ -137,7 +143,7 @@ export const TEMPORARY_REFUSAL_HINT =
  * or `Not allowed at this time`, which ssh2 does not pass on.
  * @returns a function that returns that line; '' if the server has greeted or sent nothing
  */
-export function watchForRefusalLine(stream: Duplex): () => string {
+export function captureSshdRefusalMessage(stream: Duplex): () => string {
   let words = '';
   stream.once('data', (chunk: Buffer) => {
     const [line = ''] = chunk

@@ -5,11 +5,12 @@ import ssh2, { type Client, type ConnectConfig } from 'ssh2';
 import { withDeadline } from '../../base/deadline.ts';
 import { DeployError } from '../../base/error.ts';
 import type { SshCounters } from './counters.ts';
-import { KeyOffer, type Keyring, keyringOf, type SshCredentials } from './credentials.ts';
+import { type Keyring, keyringOf, type SshCredentials, SshKeyNegotiator } from './credentials.ts';
 import { hostKeyCheckFor } from './host-key.ts';
 import { type KnownHosts, sshHostName } from './known-hosts.ts';
 import {
-  earlyCloseError,
+  captureSshdRefusalMessage,
+  closedBeforeLoginError,
   handshakeTimeoutError,
   keysRefusedError,
   loginError,
@@ -17,7 +18,6 @@ import {
   type SshError,
   type SshTarget,
   sshCancelledError,
-  watchForRefusalLine,
 } from './login-failure.ts';
 import type { LoginKey } from './own-key.ts';
 
@@ -208,7 +208,7 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
   const pin = hostKeyCheckFor(host, port, access.host_key, options.knownHosts);
   // Offer keys from the start. The usual first attempt with the method `none` would cost a round trip, and one of
   // sshd's MaxAuthTries.
-  const offer = new KeyOffer(
+  const offer = new SshKeyNegotiator(
     user,
     keyring.keysInOrder().filter(key => !refused.has(key)),
   );
@@ -254,12 +254,12 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
         );
     });
     // Listen for 'end' too: a channel of a bastion may end without ever closing.
-    const hungUp = () => reject(refusal ?? earlyCloseError(address, name, 'it hung up', words()));
+    const hungUp = () => reject(refusal ?? closedBeforeLoginError(address, name, 'it hung up', words()));
     client.once('end', hungUp).once('close', hungUp);
     // Turn off Nagle's algorithm, or each request would wait up to 40 ms for the acknowledgement of the last packet.
     client.once('connect', () => client.setNoDelay());
     client.connect(config);
     // Listen only after `client.connect`: ssh2 has paused the stream until it listens itself.
-    words = watchForRefusalLine(stream);
+    words = captureSshdRefusalMessage(stream);
   });
 }

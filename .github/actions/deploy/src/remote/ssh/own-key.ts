@@ -57,7 +57,7 @@ function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
 export const isSupportedKey = (publicKey: Buffer): boolean => !(ssh2.utils.parseKey(publicKey) instanceof Error);
 
 /** Returns a login key that is held by ssh-agent. The agent signs, so this program never sees the private key. */
-export function agentKey(socket: string, publicKey: Buffer): LoginKey {
+export function loginKeyFromSshAgent(socket: string, publicKey: Buffer): LoginKey {
   const agent = ssh2.createAgent(socket);
   const sign: Sign = (data, options, done) => agent.sign(publicKey, data, options, done);
   return {
@@ -70,7 +70,7 @@ export function agentKey(socket: string, publicKey: Buffer): LoginKey {
   };
 }
 
-export class FileKey implements LoginKey {
+export class PrivateKeyFile implements LoginKey {
   readonly file: string;
   readonly #text: string;
   readonly #ask: () => Promise<string | null>;

@@ -5,20 +5,20 @@ import { operationText } from '../../planner/world/operation.ts';
 import { renameHostSql } from '../../planner/world/rows.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
 import { areUpgradeSettingsEqual, IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/world.ts';
-import { changesClusterMetadata, statementHandlerOf } from './by-sql.ts';
+import { changesClusterMetadata, metadataStatementHandlerFor } from './by-sql.ts';
 import type { SqlConnection } from './client.ts';
-import { type SqlAccess, type SqlLogin, withFeLogin } from './login.ts';
+import { type FeConnectionSettings, type FeLoginResult, withFeLogin } from './login.ts';
 import {
   checkSqlAddress,
   type NodeStatement,
   nodeStatementText,
-  setUpgradeSettingsStatements,
   sqlConflictError,
+  sqlToSetUpgradeSettings,
 } from './node-statements.ts';
 import { readUpgradeSettings } from './read-settings.ts';
-import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from './retry.ts';
+import { LEADER_ELECTION_RETRY_POLICY, RETRY_SENTINEL, type RetryPolicy, withRetries } from './retry.ts';
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './rows.ts';
-import { SqlFailure, type SqlFault } from './sql-failure.ts';
+import { SqlFailure, type SqlFailureKind } from './sql-failure.ts';
 
 /** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */
 type PersistentStatement = Exclude<SqlStatement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
@@ -36,9 +36,9 @@ const HANDOVER_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
  * @throws DeployError if SHOW contradicts the statement, StarRocks refuses it, or the time limit ends
  */
 export async function applyStatement(
-  access: SqlAccess,
+  access: FeConnectionSettings,
   statement: PersistentStatement,
-  patience = ELECTION_RETRY,
+  patience = LEADER_ELECTION_RETRY_POLICY,
 ): Promise<'done' | 'already'> {
   let sent = false;
   let accepted = false;
@@ -54,7 +54,7 @@ export async function applyStatement(
     // Check the result in a new login, because only a login shows whether a password or a user was really set.
     if (await withFeLogin(access, session => isDone(session, access, statement, true))) return 'done';
     if (isLate()) throw statement.kind === 'moveBackend' ? backendNotMovedError(statement) : noEffectError(statement);
-    return RETRY_AGAIN;
+    return RETRY_SENTINEL;
   });
 }
 
@@ -63,7 +63,7 @@ export async function applyStatement(
  * just stops costs only an election. Shared-data clusters do not support the statement.
  */
 export async function handLeadershipOver(
-  access: SqlAccess,
+  access: FeConnectionSettings,
   statement: Extract<SqlStatement, { kind: 'transferLeader' }>,
   patience = HANDOVER_RETRY,
 ): Promise<void> {
@@ -74,13 +74,18 @@ export async function handLeadershipOver(
   }
 }
 
-async function sendStatement(sql: SqlConnection, access: SqlAccess, statement: PersistentStatement): Promise<void> {
-  if (changesClusterMetadata(statement)) return void (await statementHandlerOf(statement).send(sql, access, statement));
+async function sendStatement(
+  sql: SqlConnection,
+  access: FeConnectionSettings,
+  statement: PersistentStatement,
+): Promise<void> {
+  if (changesClusterMetadata(statement))
+    return void (await metadataStatementHandlerFor(statement).send(sql, access, statement));
   switch (statement.kind) {
     case 'setSwitches':
       // Ignore the error that StarRocks reports while one FE is down: it still changes the settings on the other FEs
       // (observed). The values are later read from each FE.
-      for (const text of setUpgradeSettingsStatements(statement.switches)) await queryIgnoring(sql, text, 'partly');
+      for (const text of sqlToSetUpgradeSettings(statement.switches)) await queryIgnoring(sql, text, 'partly');
       return;
     case 'createImage':
       await sql.query('ALTER SYSTEM CREATE IMAGE');
@@ -95,7 +100,7 @@ async function sendStatement(sql: SqlConnection, access: SqlAccess, statement: P
   }
 }
 
-async function queryIgnoring(sql: SqlConnection, text: string, fault: SqlFault): Promise<void> {
+async function queryIgnoring(sql: SqlConnection, text: string, fault: SqlFailureKind): Promise<void> {
   try {
     await sql.query(text);
   } catch (error) {
@@ -109,12 +114,13 @@ async function queryIgnoring(sql: SqlConnection, text: string, fault: SqlFault):
  * @throws DeployError E_SQL_CONFLICT if SHOW contradicts it
  */
 async function isDone(
-  session: SqlLogin,
-  access: SqlAccess,
+  session: FeLoginResult,
+  access: FeConnectionSettings,
   statement: PersistentStatement,
   accepted: boolean,
 ): Promise<boolean> {
-  if (changesClusterMetadata(statement)) return statementHandlerOf(statement).isDone(session, access, statement);
+  if (changesClusterMetadata(statement))
+    return metadataStatementHandlerFor(statement).isDone(session, access, statement);
   const { sql } = session;
   switch (statement.kind) {
     case 'setSwitches':
@@ -194,7 +200,7 @@ type MoveBackendStatement = Extract<SqlStatement, { readonly kind: 'moveBackend'
  * (`Can't change ip to ip`), so the BE first gets the new address in IPv6 form, which StarRocks takes for a host name.
  * @throws DeployError E_SQL_VALUE for an invalid address
  */
-export function backendAddressSteps({ host, to }: MoveBackendStatement): readonly string[] {
+export function addressSequenceForBeMove({ host, to }: MoveBackendStatement): readonly string[] {
   for (const one of [host.replace(IPV4_MAPPED_PREFIX, ''), to]) checkSqlAddress(one);
   return addressKind(host) === 'ipv4' && addressKind(to) === 'ipv4'
     ? [host, `${IPV4_MAPPED_PREFIX}${to}`, to]
@@ -207,7 +213,7 @@ export function backendAddressSteps({ host, to }: MoveBackendStatement): readonl
  * @throws DeployError E_ADDRESS_MOVED if StarRocks refuses the address; its hint suggests a host name instead
  */
 async function moveBackend(sql: SqlConnection, move: MoveBackendStatement): Promise<void> {
-  const addresses = backendAddressSteps(move);
+  const addresses = addressSequenceForBeMove(move);
   for (const [at, to] of addresses.slice(1).entries()) {
     const from = addresses[at] ?? '';
     try {
@@ -222,7 +228,7 @@ async function moveBackend(sql: SqlConnection, move: MoveBackendStatement): Prom
   }
 }
 
-const REFUSALS: ReadonlySet<SqlFault> = new Set(['refused', 'already-exists']);
+const REFUSALS: ReadonlySet<SqlFailureKind> = new Set(['refused', 'already-exists']);
 
 /**
  * Returns the error for a BE whose registered address could not be changed.

@@ -1,10 +1,16 @@
 import { DeployError } from '../../base/error.ts';
-import { type BackendRow, type BlacklistEntry, type Known, known, unknown } from '../../planner/world/world.ts';
+import {
+  type BackendRow,
+  type BlacklistEntry,
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/closed-port.ts';
 import type { SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, withFeConnection } from './cluster-state.ts';
 import { type RetryPolicy, withRetries } from './retry.ts';
-import { RowColumns } from './rows.ts';
+import { SqlRowReader } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 /** The statements for the blacklists of BEs and CNs. Each FE has its own lists, and never forwards these statements. */
@@ -28,7 +34,7 @@ export type BlacklistKind = keyof typeof LISTS;
 async function readBlacklist(sql: SqlConnection, kind: BlacklistKind): Promise<BlacklistEntry[]> {
   const { show, id } = LISTS[kind];
   return (await sql.query(show)).map(row => {
-    const columns = new RowColumns(show, row);
+    const columns = new SqlRowReader(show, row);
     return { id: columns.text(id), automatic: columns.text('AddBlackListType') === 'AUTO' };
   });
 }
@@ -38,16 +44,16 @@ export async function observeBlacklist(
   fe: MachineRoute,
   kinds: readonly BlacklistKind[],
   options: FeQueryOptions,
-): Promise<Known<readonly BlacklistEntry[]> | 'denied'> {
+): Promise<KnownOrUnknown<readonly BlacklistEntry[]> | 'denied'> {
   try {
     return await withFeConnection(fe, options, async sql => {
       const entries: BlacklistEntry[] = [];
       for (const kind of kinds) entries.push(...(await readBlacklist(sql, kind)));
-      return known(entries);
+      return knownValue(entries);
     });
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    return error instanceof SqlFailure && error.fault === 'no-privilege' ? 'denied' : unknown(error.message);
+    return error instanceof SqlFailure && error.fault === 'no-privilege' ? 'denied' : unknownWithReason(error.message);
   }
 }
 

@@ -1,26 +1,26 @@
 import { hostPort } from '#compiler/contract/address.ts';
-import type { SqlEntryStatement } from '../../planner/world/by-sql/table.ts';
+import type { SqlReconcilerStatement } from '../../planner/world/by-sql/table.ts';
 import { variableHasValue } from '../../planner/world/by-sql/variables.ts';
-import { type ClusterRows, isBackendAt } from '../../planner/world/world.ts';
+import { type ClusterStatusRows, isBackendAt } from '../../planner/world/world.ts';
 import type { SqlConnection } from './client.ts';
 import { createDeployUser } from './deploy-user.ts';
 import { readGlobalVariables, setGlobalVariables } from './global-variables.ts';
-import { type SqlAccess, type SqlLogin, setPassword } from './login.ts';
+import { type FeConnectionSettings, type FeLoginResult, setPassword } from './login.ts';
 import { nodeStatementText, sqlConflictError } from './node-statements.ts';
 import { parseBackendRows } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
-import { readVolume, writeVolume } from './storage-volume.ts';
+import { createOrUpdateStorageVolume, readStorageVolume } from './storage-volume.ts';
 
 /**
  * The statements that set something that StarRocks stores in its metadata, such as a password or a global variable.
  * Settings of running nodes are not stored, and go through `applyLiveSettings` instead.
  */
-type StoredStatement = Exclude<SqlEntryStatement, { readonly kind: 'setSettings' }>;
+type StoredStatement = Exclude<SqlReconcilerStatement, { readonly kind: 'setSettings' }>;
 
 /**
  * Names the storage volume and the global variables to read from a cluster, in addition to its lists of FEs and BEs.
  */
-export interface DeclaredSqlStateToRead extends Pick<SqlAccess, 'volume'> {
+export interface VolumeAndVariablesToRead extends Pick<FeConnectionSettings, 'volume'> {
   /** Names of global variables. */
   readonly variables?: readonly string[];
 }
@@ -28,10 +28,10 @@ export interface DeclaredSqlStateToRead extends Pick<SqlAccess, 'volume'> {
 /** How one kind of SQL-managed state is read, checked and set. planner/world/by-sql/table.ts lists the kinds. */
 interface StatementHandler<S> {
   /** Reads the current state from StarRocks. Absent if the login, SHOW FRONTENDS or SHOW BACKENDS already shows it. */
-  read?(session: SqlLogin, wanted: DeclaredSqlStateToRead): Promise<Partial<ClusterRows>>;
+  read?(session: FeLoginResult, wanted: VolumeAndVariablesToRead): Promise<Partial<ClusterStatusRows>>;
   /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
-  isDone(session: SqlLogin, access: SqlAccess, statement: S): boolean | Promise<boolean>;
-  send(sql: SqlConnection, access: SqlAccess, statement: S): Promise<unknown>;
+  isDone(session: FeLoginResult, access: FeConnectionSettings, statement: S): boolean | Promise<boolean>;
+  send(sql: SqlConnection, access: FeConnectionSettings, statement: S): Promise<unknown>;
 }
 
 const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler<S> } = {
@@ -45,15 +45,15 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
       password && createDeployUser(sql, { user, password, isShared: volume !== undefined }),
   },
   setVolume: {
-    read: async ({ sql }, { volume }) => (volume === undefined ? {} : { volume: await readVolume(sql, volume) }),
+    read: async ({ sql }, { volume }) => (volume === undefined ? {} : { volume: await readStorageVolume(sql, volume) }),
     async isDone({ sql }, { volume }) {
       if (volume === undefined) return true;
-      const row = await readVolume(sql, volume);
+      const row = await readStorageVolume(sql, volume);
       if (row !== null && row.location !== volume.location)
         throw sqlConflictError(`the storage volume ${row.name} is at ${row.location}`);
       return row?.current === true && row.is_default;
     },
-    send: async (sql, { volume }) => volume && writeVolume(sql, volume),
+    send: async (sql, { volume }) => volume && createOrUpdateStorageVolume(sql, volume),
   },
   setLocation: {
     async isDone({ sql }, _, statement) {
@@ -82,13 +82,14 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
 export const changesClusterMetadata = (statement: { readonly kind: string }): statement is StoredStatement =>
   statement.kind in HANDLERS;
 
-export const statementHandlerOf = ({ kind }: StoredStatement): StatementHandler<StoredStatement> => HANDLERS[kind];
+export const metadataStatementHandlerFor = ({ kind }: StoredStatement): StatementHandler<StoredStatement> =>
+  HANDLERS[kind];
 
 /** Reads the state that is managed by SQL, such as global variables. Leaves out any part whose query fails. */
-export async function readSqlManagedState(
-  session: SqlLogin,
-  wanted: DeclaredSqlStateToRead,
-): Promise<Partial<ClusterRows>> {
+export async function readVolumeAndGlobalVariables(
+  session: FeLoginResult,
+  wanted: VolumeAndVariablesToRead,
+): Promise<Partial<ClusterStatusRows>> {
   const found = {};
   for (const side of Object.values(HANDLERS)) {
     try {

@@ -1,24 +1,29 @@
 import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
-import type { ToolKind } from '#compiler/contract/cluster-json.ts';
+import type { AuxiliaryServiceKind } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../../base/deadline.ts';
 import { DeployError } from '../../base/error.ts';
 import { majority } from '../../planner/world/gates.ts';
 import { timedOutAnswer } from '../../planner/world/liveness.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { isVoter, leaderRow } from '../../planner/world/rows.ts';
-import { type ClusterRows, type Known, known, unknown } from '../../planner/world/world.ts';
+import {
+  type ClusterStatusRows,
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/closed-port.ts';
-import { type DeclaredSqlStateToRead, readSqlManagedState } from './by-sql.ts';
+import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './by-sql.ts';
 import type { SqlConnection } from './client.ts';
 import { checkDeployRights } from './deploy-user.ts';
 import { httpGet } from './http-get.ts';
-import { isPasswordError, logInToFe, type SqlAccess, type SqlAccount } from './login.ts';
+import { type FeConnectionSettings, isPasswordError, logInToFe, type SqlAccount } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { parseTabletCounts, type TabletCounts } from './replicas.ts';
 import { parseFrontendRows } from './rows.ts';
-import { errorMessageAsClause, SqlFailure } from './sql-failure.ts';
-import { parseMembersInUtc, SESSION_IN_UTC, withTabletReportTimes } from './time-zones.ts';
+import { errorMessageWithoutPeriod, SqlFailure } from './sql-failure.ts';
+import { addLastTabletReportTime, parseMembersInUtc, SET_TIME_ZONE_UTC_SQL } from './time-zones.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */
 export interface MachineRoute {
@@ -29,7 +34,7 @@ export interface MachineRoute {
   readonly forward: (host: string, port: number) => Promise<Duplex>;
 }
 
-export interface NodeQueryOptions extends SqlAccount, DeclaredSqlStateToRead {
+export interface NodeQueryOptions extends SqlAccount, VolumeAndVariablesToRead {
   /** Time limit for all requests to one node together, in milliseconds. */
   readonly timeoutMs: number;
 }
@@ -47,27 +52,29 @@ export interface FeQueryOptions extends NodeQueryOptions {
 export async function observeCluster(
   ask: readonly MachineRoute[],
   { query_port, ...options }: FeQueryOptions,
-): Promise<Known<ClusterRows>> {
+): Promise<KnownOrUnknown<ClusterStatusRows>> {
   const reasons: string[] = [];
-  let leaderless: ClusterRows | null = null;
+  let leaderless: ClusterStatusRows | null = null;
   let refused: unknown = null;
   for (const fe of ask) {
     try {
-      const found = await withNodeStreams(fe, query_port, options, connect => readClusterRows(fe, connect, options));
+      const found = await withStreamsToNodePort(fe, query_port, options, connect =>
+        readClusterRows(fe, connect, options),
+      );
       const rows = await confirmLeader(found, ask, { query_port, ...options });
-      if (rows.leader !== null) return known(rows);
+      if (rows.leader !== null) return knownValue(rows);
       leaderless ??= rows;
       reasons.push(`${fe.address}: none of its rows says LEADER`);
     } catch (error) {
       if (isPasswordError(error) || (error instanceof SqlFailure && error.fault === 'no-privilege')) refused ??= error;
-      reasons.push(`${fe.address}: ${errorMessageAsClause(error)}`);
+      reasons.push(`${fe.address}: ${errorMessageWithoutPeriod(error)}`);
     }
   }
   // As a last resort, accept an answer that names no leader. StarRocks 3.3.0 to 3.3.3 never show the role LEADER,
   // although their answer comes from the leader too.
-  if (leaderless !== null) return known(leaderless);
+  if (leaderless !== null) return knownValue(leaderless);
   if (refused !== null) throw refused;
-  return unknown(
+  return unknownWithReason(
     reasons.length === 0 ? 'no FE could be asked' : `no FE returned the leader's rows (${reasons.join('; ')})`,
   );
 }
@@ -80,10 +87,10 @@ export async function observeCluster(
  * @throws SqlFailure if the remaining followers are no majority
  */
 async function confirmLeader(
-  rows: ClusterRows,
+  rows: ClusterStatusRows,
   ask: readonly MachineRoute[],
   { query_port, ...options }: FeQueryOptions,
-): Promise<ClusterRows> {
+): Promise<ClusterStatusRows> {
   const voters = rows.frontends.filter(isVoter);
   const others = ask.filter(({ address }) => address !== rows.asked && voters.some(({ host }) => host === address));
   const strays = (
@@ -118,10 +125,10 @@ async function disputesLeader(
     const frontends = parseFrontendRows(await sql.query('SHOW FRONTENDS'));
     return frontends.length === 0 || leaderOf(frontends) !== leader;
   };
-  return withNodeStreams(fe, port, options, look).catch(() => answers);
+  return withStreamsToNodePort(fe, port, options, look).catch(() => answers);
 }
 
-const leaderOf = (frontends: ClusterRows['frontends']): string | null => leaderRow(frontends)?.host ?? null;
+const leaderOf = (frontends: ClusterStatusRows['frontends']): string | null => leaderRow(frontends)?.host ?? null;
 
 /** A healthy BE or monitoring tool answers a GET of this path with 200, and a BE also with `OK`. */
 const HEALTH_PATHS = {
@@ -137,23 +144,24 @@ const HEALTH_PATHS = {
  * cannot be reached. An FE that has lost its leader still responds, so this says nothing about the majority.
  */
 export async function probeNode(
-  kind: 'fe' | ToolKind | keyof typeof HEALTH_PATHS,
+  kind: 'fe' | AuxiliaryServiceKind | keyof typeof HEALTH_PATHS,
   ask: MachineRoute,
   port: number,
   options: NodeQueryOptions,
-): Promise<Known<boolean>> {
+): Promise<KnownOrUnknown<boolean>> {
   try {
-    return known(
-      await withNodeStreams(ask, port, options, connect =>
+    return knownValue(
+      await withStreamsToNodePort(ask, port, options, connect =>
         kind in HEALTH_PATHS
           ? answersHttp(connect, kind as keyof typeof HEALTH_PATHS, { host: ask.address, port })
           : answersSql(connect, options),
       ),
     );
   } catch (error) {
-    if (error instanceof SshRouteError) return unknown(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
+    if (error instanceof SshRouteError)
+      return unknownWithReason(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
     if (error instanceof SqlFailure && error.fault === 'timeout') return timedOutAnswer(options.timeoutMs);
-    return known(false);
+    return knownValue(false);
   }
 }
 
@@ -161,7 +169,7 @@ export async function probeNode(
  * Returns the settings for SQL connections to one FE, for long tasks: the time limit applies to each statement, not to
  * the task as a whole.
  */
-export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQueryOptions): SqlAccess {
+export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQueryOptions): FeConnectionSettings {
   const { query_port, user, password, timeoutMs, volume } = options;
   const connect = () =>
     forward(address, query_port).catch(error => {
@@ -177,7 +185,9 @@ export const withFeConnection = <T>(
   { query_port, ...options }: FeQueryOptions,
   work: (sql: SqlConnection) => Promise<T>,
 ): Promise<T> =>
-  withNodeStreams(ask, query_port, options, async connect => work((await logInToFe({ connect, ...options })).sql));
+  withStreamsToNodePort(ask, query_port, options, async connect =>
+    work((await logInToFe({ connect, ...options })).sql),
+  );
 
 /** Like `withFeConnection`, but returns null instead of an error. */
 export const queryFeOrNull = <T>(
@@ -187,11 +197,12 @@ export const queryFeOrNull = <T>(
 ): Promise<T | null> => withFeConnection(ask, options, work).catch(() => null);
 
 /** Runs `work` over a new connection to one FE. If that fails, returns an `unknown` value with the reason. */
-export const queryFeOrUnknown = <T>(
+export const queryFeOrFailureReason = <T>(
   ask: MachineRoute,
   options: FeQueryOptions,
   work: (sql: SqlConnection) => Promise<T>,
-): Promise<Known<T>> => withFeConnection(ask, options, work).then(known, error => unknown(errorMessageAsClause(error)));
+): Promise<KnownOrUnknown<T>> =>
+  withFeConnection(ask, options, work).then(knownValue, error => unknownWithReason(errorMessageWithoutPeriod(error)));
 
 /** The SSH connection itself failed, so the state of the node is unknown. */
 class SshRouteError extends Error {}
@@ -202,7 +213,7 @@ type Connect = () => Promise<Duplex>;
  * Runs `look` with a function that opens TCP streams to a node's port through SSH. Enforces the time limit, and closes
  * all these streams afterwards, even one that finishes opening later.
  */
-export async function withNodeStreams<T>(
+export async function withStreamsToNodePort<T>(
   { address, forward }: MachineRoute,
   port: number,
   { timeoutMs }: Pick<NodeQueryOptions, 'timeoutMs'>,
@@ -214,7 +225,7 @@ export async function withNodeStreams<T>(
     const stream = await forward(address, port).catch(error => {
       throw isPortClosed(error)
         ? new SqlFailure('closed', `${hostPort(address, port)} is closed`)
-        : new SshRouteError(errorMessageAsClause(error));
+        : new SshRouteError(errorMessageWithoutPeriod(error));
     });
     // Without this handler, a stream that breaks while it is not read would end the process.
     stream.on('error', () => undefined);
@@ -235,11 +246,11 @@ async function readClusterRows(
   { address: asked, clock_skew_ms }: MachineRoute,
   connect: Connect,
   options: NodeQueryOptions,
-): Promise<ClusterRows> {
+): Promise<ClusterStatusRows> {
   const session = await logInToFe({ connect, ...options });
   const { sql, root_open, user_missing } = session;
   if (options.user !== ROOT_USER && !user_missing) await checkDeployRights(sql, options.user);
-  await sql.query(SESSION_IN_UTC);
+  await sql.query(SET_TIME_ZONE_UTC_SQL);
   const fes = await sql.query('SHOW FRONTENDS');
   // During an election the answer may be empty instead of an error (seen).
   if (fes.length === 0) throw new SqlFailure('no-leader', 'SHOW FRONTENDS returned no rows');
@@ -247,7 +258,7 @@ async function readClusterRows(
   const cns = await sql.query('SHOW COMPUTE NODES');
   const now = Date.now() + clock_skew_ms;
   const { frontends, ...others } = parseMembersInUtc(fes, bes, cns, now);
-  const backends = [...withTabletReportTimes(others.backends, now), ...others.compute_nodes];
+  const backends = [...addLastTabletReportTime(others.backends, now), ...others.compute_nodes];
   const leader = leaderOf(frontends);
   const totals = await readTabletCounts(sql, asked === leader, options);
   return {
@@ -258,7 +269,7 @@ async function readClusterRows(
     ...totals,
     root_open,
     user_missing,
-    ...(await readSqlManagedState(session, options)),
+    ...(await readVolumeAndGlobalVariables(session, options)),
   };
 }
 

@@ -6,7 +6,7 @@ import type { GlobalVariable } from '../../planner/world/world.ts';
 import type { SqlConnection } from './client.ts';
 import { sqlLiteral, sqlName } from './quoting.ts';
 import type { SqlRow } from './rows.ts';
-import { isTransientFault, SqlFailure, starrocksMessageClause } from './sql-failure.ts';
+import { bareStarRocksErrorText, isTransientFault, SqlFailure } from './sql-failure.ts';
 
 /** Makes SHOW VARIABLES also list the hidden variables that SET accepts, such as exec_mem_limit. */
 export const SHOW_HIDDEN_VARIABLES = 'SET enable_show_all_variables = true';
@@ -80,7 +80,7 @@ async function setGlobal(sql: SqlConnection, name: string, value: string | null)
     await sql.query(setGlobalStatement(name, value));
   } catch (error) {
     if (!(error instanceof SqlFailure) || isTransientFault(error.fault) || error.fault === 'no-privilege') throw error;
-    const why = starrocksMessageClause(error.message).replace('Getting analyzing error. Detail message: ', '');
+    const why = bareStarRocksErrorText(error.message).replace('Getting analyzing error. Detail message: ', '');
     throw variableError(
       `StarRocks refuses ${name} = ${value ?? 'DEFAULT'}: ${why}.`,
       'Write another value into cluster.yaml.',

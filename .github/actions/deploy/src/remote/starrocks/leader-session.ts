@@ -5,12 +5,12 @@ import { DeployError } from '../../base/error.ts';
 import { connectSql, type InteractiveSqlConnection, type StatementResult } from './client.ts';
 import { type MachineRoute, observeCluster } from './cluster-state.ts';
 import type { SqlAccount } from './login.ts';
-import { connectToAny, RETRY_AGAIN, withRetries } from './retry.ts';
-import { errorMessageAsClause, isTransientFailure, SqlFailure } from './sql-failure.ts';
+import { connectToFirstReachable, RETRY_SENTINEL, withRetries } from './retry.ts';
+import { errorMessageWithoutPeriod, isTransientFailure, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
 /** The addresses of a cluster's FEs, with a function that opens a route to the machine of each. */
-export interface FeRoutes {
+export interface FeAddressesAndConnector {
   readonly addresses: readonly string[];
   readonly query_port: number;
   /** Returns a route to the machine at this address. @throws DeployError if it cannot be reached */
@@ -18,7 +18,7 @@ export interface FeRoutes {
 }
 
 export interface LeaderSessionOptions extends SqlAccount {
-  readonly ways: FeRoutes;
+  readonly ways: FeAddressesAndConnector;
   /** Time limit of a login and of each look for the leader, in milliseconds. */
   readonly timeoutMs: number;
   /** How long to wait for an election, in milliseconds. */
@@ -131,7 +131,7 @@ export class LeaderSession {
         }
         if (!hasSaid) say(`No FE leads now. Waiting for at most ${patienceMs / 1000} s …`);
         hasSaid = true;
-        return RETRY_AGAIN;
+        return RETRY_SENTINEL;
       },
     );
   }
@@ -151,7 +151,7 @@ export class LeaderSession {
       return { ask, sql: await this.#logIn(ask) };
     } catch (error) {
       if (!(error instanceof DeployError) || (error instanceof SqlFailure && !isTransientFailure(error))) throw error;
-      return errorMessageAsClause(error);
+      return errorMessageWithoutPeriod(error);
     }
   }
 
@@ -170,7 +170,7 @@ export class LeaderSession {
   }
 
   #any(asks: readonly MachineRoute[]): Promise<FeConnection> {
-    return connectToAny(asks, async ask => ({ ask, sql: await this.#logIn(ask) }));
+    return connectToFirstReachable(asks, async ask => ({ ask, sql: await this.#logIn(ask) }));
   }
 
   async #logIn(ask: MachineRoute): Promise<InteractiveSqlConnection> {
@@ -201,7 +201,7 @@ export class LeaderSession {
  * Connects to the machines of all FEs, and returns routes to those that answer within a second of the first.
  * @throws DeployError if none is reached
  */
-export async function reachableFes({ addresses, to }: FeRoutes): Promise<readonly MachineRoute[]> {
+export async function reachableFes({ addresses, to }: FeAddressesAndConnector): Promise<readonly MachineRoute[]> {
   const asks: MachineRoute[] = [];
   const failures: DeployError[] = [];
   const tries = addresses.map(address =>

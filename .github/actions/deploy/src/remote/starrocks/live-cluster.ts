@@ -1,30 +1,30 @@
-import { isNameAddress } from '#compiler/contract/address.ts';
+import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { BeService, ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
+import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../base/error.ts';
 import { Semaphore } from '../../base/semaphore.ts';
 import type { SetSettingsStatement } from '../../planner/world/by-sql/settings.ts';
 import { variablesToRead } from '../../planner/world/by-sql/variables.ts';
 import { allBackends, allFrontends, readOnlyView } from '../../planner/world/cluster-view.ts';
 import { runsReleaseAtLeast } from '../../planner/world/graceful-exit.ts';
-import { withDeclaredAddresses, withRegisteredAddress } from '../../planner/world/host-names.ts';
-import { isTool, nodeServicesOf, placementsOf } from '../../planner/world/placement.ts';
+import { statementWithRegisteredAddress, withBackendAddressesFromConfig } from '../../planner/world/host-names.ts';
+import { isProxyOrMonitoringService, nodeServicesOf, servicePlacementsOf } from '../../planner/world/placement.ts';
 import type { RunningSettings } from '../../planner/world/setting-drift.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
-import { markerOfOtherCluster } from '../../planner/world/strangers.ts';
+import { deployMarkerOfOtherCluster } from '../../planner/world/strangers.ts';
 import type { UnhealthyTablet } from '../../planner/world/unhealthy-tablets.ts';
-import { isOwnVirtualIp, virtualIpOf } from '../../planner/world/virtual-ip.ts';
+import { isVirtualIpHeldByCluster, virtualIpOf } from '../../planner/world/virtual-ip.ts';
 import {
-  type ClusterRows,
-  type HighReplicaTable,
+  type ClusterStatusRows,
+  findReachedMachine,
   isBackendAt,
-  type Known,
-  known,
-  machineAt,
-  nodeAnswers,
+  isNodeResponding,
+  type KnownOrUnknown,
+  knownValue,
   nodeKey,
   reachedMachines,
-  unknown,
+  type TableWithTooManyReplicas,
+  unknownWithReason,
   type World,
 } from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/closed-port.ts';
@@ -36,8 +36,8 @@ import {
   type MachineRoute,
   observeCluster,
   probeNode,
+  queryFeOrFailureReason,
   queryFeOrNull,
-  queryFeOrUnknown,
   sqlAccessToFe,
 } from './cluster-state.ts';
 import {
@@ -46,7 +46,7 @@ import {
   applySettingsWithRollback,
   type NodeHealth,
 } from './live-settings.ts';
-import type { SqlAccess, SqlAccount } from './login.ts';
+import type { FeConnectionSettings, SqlAccount } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import {
   observeBeSettings,
@@ -54,19 +54,19 @@ import {
   readMutableFeSettings,
   readUpgradeSettings,
 } from './read-settings.ts';
-import { connectToAny } from './retry.ts';
+import { connectToFirstReachable } from './retry.ts';
 import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
-import { LoadWaiter, type OperationWatcher, readOpenLoads } from './running-loads.ts';
+import { type ProgressAndAbortOptions, RunningLoadsWaiter, readOpenLoads } from './running-loads.ts';
 import { checkStorage } from './storage-check.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 import type { LowReplicaTables } from './survey-types.ts';
 import {
   countTabletsAtRiskByBe,
-  findLowReplicasByDefinition,
-  findLowReplicasByPartition,
+  findTablesDefinedWithFewReplicas,
+  findTablesWithLowReplicaPartitions,
   findTablesWithTooManyReplicas,
 } from './table-replicas.ts';
-import { readCloneError, readUnhealthyTablets } from './unhealthy-tablets.ts';
+import { readTabletCloneError, readUnhealthyTablets } from './unhealthy-tablets.ts';
 
 /** How a run reaches the nodes of the cluster. */
 interface ClusterRoutes {
@@ -77,7 +77,7 @@ interface ClusterRoutes {
 }
 
 /** An address at which new clients connect. */
-export type ClientEndpoint = Pick<SqlAccess, 'connect'>;
+export type ClientEndpoint = Pick<FeConnectionSettings, 'connect'>;
 
 /** Number of nodes that are asked at the same time. */
 const PARALLEL_PROBES = 64;
@@ -94,10 +94,10 @@ export class LiveCluster {
   /**
    * The cached list of tables that have more replicas than there will be BEs after this deploy; null until it is read.
    */
-  #wide: readonly HighReplicaTable[] | null = null;
+  #wide: readonly TableWithTooManyReplicas[] | null = null;
   /** The address of each host name under which a node is registered; null for a name that could not be resolved. */
   readonly #names = new Map<string, string | null>();
-  readonly loadWaits = new LoadWaiter();
+  readonly loadWaits = new RunningLoadsWaiter();
 
   constructor(desired: ClusterJson, ways: ClusterRoutes, account: SqlAccount, volume: VolumeSettings | undefined) {
     this.#desired = desired;
@@ -115,17 +115,22 @@ export class LiveCluster {
    * Returns where clients connect: the virtual address once a machine holds it, or else each proxy that was reached.
    */
   proxies(machines: World['hosts']): ClientEndpoint[] {
-    const proxies = placementsOf(this.#desired.hosts).tools.flatMap(({ host, service: { kind, port } }) => {
+    const proxies = servicePlacementsOf(this.#desired.hosts).tools.flatMap(({ host, service: { kind, port } }) => {
       const ask = kind === 'haproxy' ? this.#ways.ask(host.address) : undefined;
       return ask === undefined ? [] : { ask, port };
     });
     const moving = virtualIpOf(this.#desired.hosts);
-    if (moving === null || ![...reachedMachines(machines).values()].some(one => isOwnVirtualIp(moving.address, one)))
+    if (
+      moving === null ||
+      ![...reachedMachines(machines).values()].some(one => isVirtualIpHeldByCluster(moving.address, one))
+    )
       return proxies.map(({ ask, port }) => ({ connect: () => ask.forward(ask.address, port) }));
     // Stop at a closed port, as a real client would. Tunnel through another machine only if the SSH route itself fails,
     // which a reboot can cause.
     const connect = () =>
-      connectToAny(proxies, ({ ask }) => ask.forward(moving.address, moving.port), { isFinal: isPortClosed });
+      connectToFirstReachable(proxies, ({ ask }) => ask.forward(moving.address, moving.port), {
+        isFinal: isPortClosed,
+      });
     return proxies.length === 0 ? [] : [{ connect }];
   }
 
@@ -139,17 +144,17 @@ export class LiveCluster {
     if (!rows.known || rows.value.leader === null) return rows;
     this.#led.add(rows.value.leader);
     const all = { ...rows.value, led: [...this.#led], ...(await this.#namesIn(rows.value)) };
-    return known(withDeclaredAddresses(all, this.#desired.hosts));
+    return knownValue(withBackendAddressesFromConfig(all, this.#desired.hosts));
   }
 
   /**
    * Resolves host names if a node is registered under an address that cluster.yaml does not have, to tell whether both
    * mean the same machine. The look-up runs on the machine of the FE that answered.
    */
-  async #namesIn({ asked, frontends, backends }: ClusterRows): Promise<Pick<ClusterRows, 'names'>> {
+  async #namesIn({ asked, frontends, backends }: ClusterStatusRows): Promise<Pick<ClusterStatusRows, 'names'>> {
     const declared = new Set(this.#desired.hosts.map(({ address }) => address));
     const others = [...frontends, ...backends].map(row => row.host).filter(host => !declared.has(host));
-    const names = new Set(others.length === 0 ? [] : [...others, ...declared].filter(isNameAddress));
+    const names = new Set(others.length === 0 ? [] : [...others, ...declared].filter(isHostNameRatherThanIp));
     const fresh = [...names].filter(name => !this.#names.has(name));
     const found = fresh.length === 0 ? undefined : await this.#ways.lookUp(fresh, asked);
     if (found !== undefined) for (const name of fresh) this.#names.set(name, found.get(name) ?? null);
@@ -174,7 +179,7 @@ export class LiveCluster {
       be.map(({ name, index, ports }) => ({ host, name, index, port: ports.heartbeat_service_port })),
     );
     const lacking = declared.flatMap(be => {
-      const isLost = machineAt(machines, be.host)?.be[be.name]?.lost !== undefined;
+      const isLost = findReachedMachine(machines, be.host)?.be[be.name]?.lost !== undefined;
       return isLost ? backends.filter(row => isBackendAt(row, be)).map(({ id }) => id) : [];
     });
     const scarce = lacking.length > 0 && { scarce_without: await countTabletsAtRiskByBe(ask, lacking, this.#options) };
@@ -186,7 +191,7 @@ export class LiveCluster {
     const wide = leaves && this.#wide !== null && { wide_tables: this.#wide };
     const drains = backends.some(row => row.system_decommissioned && row.tablet_num > 0);
     const clone_error = drains ? await this.cloneError(ask.address) : null;
-    return known({ ...cluster.value, ...scarce, ...wide, ...(clone_error !== null && { clone_error }) });
+    return knownValue({ ...cluster.value, ...scarce, ...wide, ...(clone_error !== null && { clone_error }) });
   }
 
   /** Asks each node on these machines whether it answers. */
@@ -206,7 +211,7 @@ export class LiveCluster {
       ];
       return nodes.map(async ({ name, kind, port }) => {
         const isThere = this.#mayAnswer(machines, host.address, name);
-        const answer = isThere ? await gate.run(() => probeNode(kind, ask, port, this.#options)) : known(false);
+        const answer = isThere ? await gate.run(() => probeNode(kind, ask, port, this.#options)) : knownValue(false);
         return [nodeKey(host.address, name), answer] as const;
       });
     });
@@ -219,15 +224,17 @@ export class LiveCluster {
    * @param machines the current state of the machines
    */
   async probeKeepalived(hosts: readonly CompiledHost[], machines: World['hosts']): Promise<World['answers']> {
-    const found = placementsOf(hosts).tools.flatMap(({ host, service: { moving_address: address, port }, key }) => {
-      const [ask, machine] = [this.#ways.ask(host.address), machines[host.address]];
-      if (address === undefined || ask === undefined || machine?.known !== true) return [];
-      const answer = async (): Promise<Known<boolean>> =>
-        isOwnVirtualIp(address, machine.value)
-          ? probeNode('haproxy', { ...ask, address }, port, this.#options)
-          : known(false);
-      return answer().then(value => [key, value] as const);
-    });
+    const found = servicePlacementsOf(hosts).tools.flatMap(
+      ({ host, service: { moving_address: address, port }, key }) => {
+        const [ask, machine] = [this.#ways.ask(host.address), machines[host.address]];
+        if (address === undefined || ask === undefined || machine?.known !== true) return [];
+        const answer = async (): Promise<KnownOrUnknown<boolean>> =>
+          isVirtualIpHeldByCluster(address, machine.value)
+            ? probeNode('haproxy', { ...ask, address }, port, this.#options)
+            : knownValue(false);
+        return answer().then(value => [key, value] as const);
+      },
+    );
     return Object.fromEntries(await Promise.all(found));
   }
 
@@ -239,7 +246,7 @@ export class LiveCluster {
   #mayAnswer(machines: World['hosts'], address: string, service: ServiceName): boolean {
     const machine = machines[address];
     if (machine?.known !== true) return true;
-    if (markerOfOtherCluster(machine.value, this.#desired) !== null) return false;
+    if (deployMarkerOfOtherCluster(machine.value, this.#desired) !== null) return false;
     return [...machine.value.containers, ...machine.value.by_hand].some(container => container.service === service);
   }
 
@@ -253,7 +260,9 @@ export class LiveCluster {
       if (answer?.known !== true) return false;
       const { containers, fe } = answer.value;
       const images = new Map<string, string>(nodeServicesOf(host).map(service => [service.name, service.image]));
-      const isOther = containers.some(({ service, image }) => !isTool(service) && images.get(service) !== image);
+      const isOther = containers.some(
+        ({ service, image }) => !isProxyOrMonitoringService(service) && images.get(service) !== image,
+      );
       return fe.state.switches != null || fe.state.reads_newer === true || isOther;
     });
     if (!changing) return {};
@@ -280,10 +289,10 @@ export class LiveCluster {
         const { address } = node.host;
         const ask = this.#ways.ask(address);
         const kinds: BlacklistKind[] =
-          computes && runsReleaseAtLeast(node, FIRST_RELEASE_WITH.computeNodeBlacklist) ? ['be', 'cn'] : ['be'];
+          computes && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist) ? ['be', 'cn'] : ['be'];
         return [
           address,
-          ask === undefined ? unknown('not reached') : await observeBlacklist(ask, kinds, this.#options),
+          ask === undefined ? unknownWithReason('not reached') : await observeBlacklist(ask, kinds, this.#options),
         ] as const;
       }),
     );
@@ -292,26 +301,28 @@ export class LiveCluster {
   }
 
   /** Finds the tables with one or two replicas. Works even if the user has no rights on those tables. */
-  async lowReplicasByPartition({ asked }: ClusterRows): Promise<Known<readonly string[]>> {
+  async lowReplicasByPartition({ asked }: ClusterStatusRows): Promise<KnownOrUnknown<readonly string[]>> {
     const ask = this.#ways.ask(asked);
-    return ask === undefined ? unknown('no FE answers') : findLowReplicasByPartition(ask, this.#options);
+    return ask === undefined
+      ? unknownWithReason('no FE answers')
+      : findTablesWithLowReplicaPartitions(ask, this.#options);
   }
 
-  unhealthyTablets(leader: string): Promise<Known<readonly UnhealthyTablet[]>> {
+  unhealthyTablets(leader: string): Promise<KnownOrUnknown<readonly UnhealthyTablet[]>> {
     return this.#askLeader(leader, readUnhealthyTablets);
   }
 
   /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
   async cloneError(leader: string): Promise<string | null> {
-    const found = await this.#askLeader(leader, readCloneError);
+    const found = await this.#askLeader(leader, readTabletCloneError);
     return found.known ? found.value : null;
   }
 
   /** Runs `work` on the leader. If the leader's machine was not reached, another FE forwards the statements. */
-  async #askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<Known<T>> {
+  async #askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
     const ask = this.#ways.ask(leader ?? '') ?? this.frontends()[0];
-    if (ask === undefined) return unknown('no FE was reached');
-    return queryFeOrUnknown(ask, this.#options, async sql => {
+    if (ask === undefined) return unknownWithReason('no FE was reached');
+    return queryFeOrFailureReason(ask, this.#options, async sql => {
       await sql.query(FORWARD_TO_LEADER);
       return work(sql);
     });
@@ -321,19 +332,21 @@ export class LiveCluster {
    * Returns a route to an FE for a query that runs on the BEs; unknown while a BE does not respond. Such a query would
    * hang, and an FE whose client gives up on it was seen to accept no other client for 40 s.
    */
-  #wayToBackends(world: World): Known<MachineRoute> {
+  #wayToBackends(world: World): KnownOrUnknown<MachineRoute> {
     const silent = allBackends(readOnlyView(this.#desired, world)).find(
       ({ host, row, answers }) => !host.maintenance && row?.alive === true && answers === null,
     );
-    if (silent !== undefined) return unknown(`${silent.key} does not answer`);
-    const ask = this.frontends().find(({ address }) => nodeAnswers(world.answers, nodeKey(address, 'starrocks-fe')));
-    return ask === undefined ? unknown('no FE answers') : known(ask);
+    if (silent !== undefined) return unknownWithReason(`${silent.key} does not answer`);
+    const ask = this.frontends().find(({ address }) =>
+      isNodeResponding(world.answers, nodeKey(address, 'starrocks-fe')),
+    );
+    return ask === undefined ? unknownWithReason('no FE answers') : knownValue(ask);
   }
 
   /** Finds tables that have one or two replicas. */
-  async lowReplicasByDefinition(world: World): Promise<Known<LowReplicaTables>> {
+  async lowReplicasByDefinition(world: World): Promise<KnownOrUnknown<LowReplicaTables>> {
     const way = this.#wayToBackends(world);
-    return way.known ? findLowReplicasByDefinition(way.value, this.#options) : way;
+    return way.known ? findTablesDefinedWithFewReplicas(way.value, this.#options) : way;
   }
 
   /**
@@ -346,19 +359,22 @@ export class LiveCluster {
       const ask = answers === true ? this.#ways.ask(host.address) : undefined;
       return ask === undefined
         ? []
-        : queryFeOrUnknown(ask, this.#options, readMutableFeSettings).then(all => [key, all] as const);
+        : queryFeOrFailureReason(ask, this.#options, readMutableFeSettings).then(all => [key, all] as const);
     });
     const backends = async () => {
       const nodes = v.backends.filter(({ row, answers }) => row?.alive === true && answers === true);
       if (nodes.length === 0) return [];
       const way = this.#wayToBackends(world);
       const byId = way.known
-        ? await queryFeOrUnknown(way.value, this.#options, sql => readMutableBeSettings(sql, ofBes))
+        ? await queryFeOrFailureReason(way.value, this.#options, sql => readMutableBeSettings(sql, ofBes))
         : way;
       return nodes.map(({ key, row }) => {
         if (!byId.known) return [key, byId] as const;
         const own = byId.value.get(row?.id ?? '');
-        return [key, own === undefined ? unknown('be_configs has no rows for them') : known(own)] as const;
+        return [
+          key,
+          own === undefined ? unknownWithReason('be_configs has no rows for them') : knownValue(own),
+        ] as const;
       });
     };
     return Object.fromEntries((await Promise.all([Promise.all(frontends), backends()])).flat());
@@ -371,8 +387,8 @@ export class LiveCluster {
   }
 
   /** Carries out one planned SQL step on the cluster. @throws DeployError E_NO_FE, or the error of the statement */
-  async apply(statement: SqlStatement, watcher?: OperationWatcher): Promise<void> {
-    const rows = await this.readRows({ hosts: {}, cluster: unknown('') });
+  async apply(statement: SqlStatement, watcher?: ProgressAndAbortOptions): Promise<void> {
+    const rows = await this.readRows({ hosts: {}, cluster: unknownWithReason('') });
     const leader = rows.known ? (rows.value.leader ?? rows.value.asked) : null;
     if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
     if (statement.kind === 'awaitLoads') {
@@ -389,7 +405,8 @@ export class LiveCluster {
     const ask = asks.find(({ address }) => address === asked) ?? (isOfFe ? undefined : asks[0]);
     if (ask === undefined) throw noFeError();
     const sql = sqlAccessToFe(ask, this.#options);
-    const told = <S extends SqlStatement>(one: S): S => (rows.known ? withRegisteredAddress(one, rows.value) : one);
+    const told = <S extends SqlStatement>(one: S): S =>
+      rows.known ? statementWithRegisteredAddress(one, rows.value) : one;
     if (statement.kind === 'transferLeader') await handLeadershipOver(sql, told(statement));
     else if (statement.kind !== 'setSettings') await applyStatement(sql, told(statement));
     else if (statement.trial !== true) await applyLiveSettings(sql, told(statement));

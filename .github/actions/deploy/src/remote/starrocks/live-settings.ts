@@ -2,20 +2,20 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import type { SetSettingsStatement } from '../../planner/world/by-sql/settings.ts';
 import { type ClusterNode, reportedStartTime } from '../../planner/world/cluster-view.ts';
-import { matchesShownValue, toConfSyntax } from '../../planner/world/conf-values.ts';
+import { confValueEqualsReportedValue, toConfSyntax } from '../../planner/world/conf-values.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { isBackendAt } from '../../planner/world/world.ts';
 import type { SqlConnection } from './client.ts';
-import { type MachineRoute, type NodeQueryOptions, withNodeStreams } from './cluster-state.ts';
+import { type MachineRoute, type NodeQueryOptions, withStreamsToNodePort } from './cluster-state.ts';
 import { httpGet } from './http-get.ts';
-import { type SqlAccess, withFeLogin } from './login.ts';
-import { ELECTION_RETRY, type RetryPolicy, withRetries } from './retry.ts';
+import { type FeConnectionSettings, withFeLogin } from './login.ts';
+import { LEADER_ELECTION_RETRY_POLICY, type RetryPolicy, withRetries } from './retry.ts';
 import { parseBackendRows, parseComputeNodeRows, type SqlRow } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 type SettingMap = ReadonlyMap<string, string>;
 
-interface SettingAccess extends SqlAccess {
+interface SettingAccess extends FeConnectionSettings {
   /**
    * Tries to apply settings to this FE alone. Any that it still lacks afterwards are set by SQL, which reaches all FEs.
    */
@@ -39,7 +39,7 @@ interface AppliedSettings {
 export async function applyLiveSettings(
   access: SettingAccess,
   statement: SetSettingsStatement,
-  patience = ELECTION_RETRY,
+  patience = LEADER_ELECTION_RETRY_POLICY,
   given: AppliedSettings = { before: {}, bySql: false },
 ): Promise<void> {
   const names = Object.keys(statement.settings);
@@ -112,7 +112,7 @@ const valuesOf = (rows: readonly SqlRow[], name: string, value: string): Setting
 const differingSettings = (values: SettingMap, { settings }: SetSettingsStatement): string[] =>
   Object.entries(settings).flatMap(([name, value]) => {
     const shown = values.get(name);
-    return shown !== undefined && matchesShownValue(shown, value) ? [] : [name];
+    return shown !== undefined && confValueEqualsReportedValue(shown, value) ? [] : [name];
   });
 
 async function applySetting(
@@ -182,7 +182,7 @@ export async function applySettingsToOneFe(
   const path = `/api/_set_config?${new URLSearchParams(values)}`;
   const place = { host: ask.address, port, path, auth: `${ROOT_USER}:${options.password ?? ''}` };
   try {
-    await withNodeStreams(ask, port, options, async connect => httpGet(await connect(), place, ANSWER_BYTES));
+    await withStreamsToNodePort(ask, port, options, async connect => httpGet(await connect(), place, ANSWER_BYTES));
   } catch (error) {
     if (error instanceof SqlFailure && error.fault === 'timeout') throw error;
   }
@@ -190,10 +190,10 @@ export async function applySettingsToOneFe(
 
 export type NodeHealth = Pick<ClusterNode, 'row' | 'answers'>;
 
-export interface SettingsHealthWatch {
+export interface SettingsRollbackOptions {
   readonly access: SettingAccess;
   /** The other FEs. An FE setting that is applied by SQL reaches them too, so a rollback must include them. */
-  readonly otherFes: readonly SqlAccess[];
+  readonly otherFes: readonly FeConnectionSettings[];
   readonly look: () => Promise<NodeHealth>;
   /** How long to watch the node's heartbeats after the change, and how long to wait for a failed node to recover. */
   readonly patience: RetryPolicy;
@@ -212,14 +212,14 @@ const NO_RETRY: RetryPolicy = { limitMs: 0, pauseMs: 0 };
  */
 export async function applySettingsWithRollback(
   statement: SetSettingsStatement,
-  trial: SettingsHealthWatch,
+  trial: SettingsRollbackOptions,
 ): Promise<void> {
   const first = await trial.look();
   const given: AppliedSettings = { before: {}, bySql: false };
   const isGiven = await applyOnce(statement, trial, given);
   let harm = await watchForHarm(first, trial);
   if (harm === null && !isGiven) {
-    await applyLiveSettings(trial.access, statement, ELECTION_RETRY, given);
+    await applyLiveSettings(trial.access, statement, LEADER_ELECTION_RETRY_POLICY, given);
     harm = await watchForHarm(first, trial);
   }
   if (harm === null) return;
@@ -236,7 +236,7 @@ export async function applySettingsWithRollback(
  */
 async function applyOnce(
   statement: SetSettingsStatement,
-  { access }: SettingsHealthWatch,
+  { access }: SettingsRollbackOptions,
   given: AppliedSettings,
 ): Promise<boolean> {
   try {
@@ -249,7 +249,7 @@ async function applyOnce(
 }
 
 /** Polls the node until the time limit. The timer does not keep a cancelled run alive. */
-async function* pollHealth({ look, patience }: SettingsHealthWatch): AsyncGenerator<NodeHealth> {
+async function* pollHealth({ look, patience }: SettingsRollbackOptions): AsyncGenerator<NodeHealth> {
   const end = performance.now() + patience.limitMs;
   do {
     yield await look();
@@ -261,7 +261,7 @@ async function* pollHealth({ look, patience }: SettingsHealthWatch): AsyncGenera
  * Watches a node after a change of settings. Returns what went wrong, as a phrase such as `stopped answering`; null if
  * the node has stayed healthy.
  */
-async function watchForHarm(first: NodeHealth, trial: SettingsHealthWatch): Promise<string | null> {
+async function watchForHarm(first: NodeHealth, trial: SettingsRollbackOptions): Promise<string | null> {
   const heard = new Set<string | null>();
   let started = first.row && reportedStartTime(first.row);
   for await (const { row, answers } of pollHealth(trial)) {
@@ -279,7 +279,7 @@ async function watchForHarm(first: NodeHealth, trial: SettingsHealthWatch): Prom
 }
 
 /** Gives a node its old settings back as soon as it responds, and returns whether it is healthy again. */
-async function restoreOldValues(back: SetSettingsStatement, trial: SettingsHealthWatch): Promise<boolean> {
+async function restoreOldValues(back: SetSettingsStatement, trial: SettingsRollbackOptions): Promise<boolean> {
   const heard = new Set<string | null>();
   let hasOldValues = false;
   for await (const { row, answers } of pollHealth(trial)) {

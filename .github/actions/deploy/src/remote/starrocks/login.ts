@@ -21,7 +21,7 @@ export const sqlAccountOf = ({ user = ROOT_USER }: Pick<ClusterJson, 'user'>, pa
 });
 
 /** How a run reaches one FE. */
-export interface SqlAccess extends SqlAccount {
+export interface FeConnectionSettings extends SqlAccount {
   /** Opens a new stream to the FE's query_port. Closing the SQL connection closes it. */
   readonly connect: () => Promise<Duplex>;
   /** Time limit of the login and of each statement, in milliseconds. */
@@ -30,7 +30,7 @@ export interface SqlAccess extends SqlAccount {
   readonly volume?: VolumeSettings | undefined;
 }
 
-export interface SqlLogin {
+export interface FeLoginResult {
   readonly sql: SqlConnection;
   /** True if this run has a password, but root could log in without one. */
   readonly root_open: boolean;
@@ -43,7 +43,7 @@ export interface SqlLogin {
  * with the same password, then with none.
  * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING, or a SqlFailure that is not about the password
  */
-export async function logInToFe(access: SqlAccess): Promise<SqlLogin> {
+export async function logInToFe(access: FeConnectionSettings): Promise<FeLoginResult> {
   const { user } = access;
   const password = access.password || null;
   const own = await tryLogin(access, { user, password });
@@ -61,7 +61,10 @@ export async function logInToFe(access: SqlAccess): Promise<SqlLogin> {
  * Runs `work` over a new connection, and closes that afterwards.
  * @throws as `logInToFe` does, or the error of `work`
  */
-export async function withFeLogin<T>(access: SqlAccess, work: (session: SqlLogin) => Promise<T>): Promise<T> {
+export async function withFeLogin<T>(
+  access: FeConnectionSettings,
+  work: (session: FeLoginResult) => Promise<T>,
+): Promise<T> {
   const session = await logInToFe(access);
   try {
     return await work(session);
@@ -71,7 +74,10 @@ export async function withFeLogin<T>(access: SqlAccess, work: (session: SqlLogin
 }
 
 /** Returns null if the FE denies access. */
-async function tryLogin({ connect, timeoutMs }: SqlAccess, account: SqlAccount): Promise<SqlConnection | null> {
+async function tryLogin(
+  { connect, timeoutMs }: FeConnectionSettings,
+  account: SqlAccount,
+): Promise<SqlConnection | null> {
   try {
     return await connectSql(connect, { ...account, queryTimeoutMs: timeoutMs });
   } catch (error) {

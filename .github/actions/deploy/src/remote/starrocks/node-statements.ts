@@ -40,7 +40,7 @@ function quotedNode({ host, port }: NodeStatement): string {
  * setting, because StarRocks takes only one at a time.
  * @throws DeployError E_SQL_VALUE for a value that is not a number, true or false
  */
-export const setUpgradeSettingsStatements = (switches: UpgradeSettings): string[] =>
+export const sqlToSetUpgradeSettings = (switches: UpgradeSettings): string[] =>
   UPGRADE_SETTING_NAMES.map(key => {
     const value = switches[key];
     if (!/^(?:\d{1,9}|true|false)$/.test(value)) refuseValue('a number, true or false', value);

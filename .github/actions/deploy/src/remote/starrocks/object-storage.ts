@@ -7,7 +7,7 @@ import aws4 from 'aws4';
 import { withDeadline } from '../../base/deadline.ts';
 import { DeployError } from '../../base/error.ts';
 import type { MachineRoute } from './cluster-state.ts';
-import { endpointWithScheme, MACHINE_LOGIN_PROPERTIES, type VolumeSettings } from './storage-volume.ts';
+import { endpointWithScheme, S3_INSTANCE_CREDENTIALS_OFF, type VolumeSettings } from './storage-volume.ts';
 
 interface StorageKeys {
   readonly accessKeyId: string;
@@ -212,7 +212,7 @@ export const iamRoleOf = (settings: VolumeSettings): string | undefined =>
  * keys in cluster.yaml are then used only by this tool.
  */
 export const usesMachineCredentials = ({ properties }: VolumeSettings): boolean =>
-  Object.keys(MACHINE_LOGIN_PROPERTIES).some(name => properties[name] === 'true');
+  Object.keys(S3_INSTANCE_CREDENTIALS_OFF).some(name => properties[name] === 'true');
 
 /** The temporary keys of an IAM role are renewed after this time. They expire after an hour. */
 const RENEWED_AFTER_MS = 30 * 60_000;
@@ -221,7 +221,7 @@ const RENEWED_AFTER_MS = 30 * 60_000;
  * Provides the keys that sign requests to a bucket, as StarRocks gets them: the configured access keys, or temporary
  * keys from assuming the configured IAM role.
  */
-export class BucketLogin {
+export class BucketCredentialsProvider {
   readonly #settings: VolumeSettings;
   #taken: { readonly keys: StorageKeys; readonly at: number } | null = null;
 
@@ -276,7 +276,7 @@ async function assumeRole(
     return { accessKeyId, secretAccessKey, sessionToken, region: own.region };
   const said = `${endpoint} answers ${answer.status} (${storageErrorText(answer)})`;
   if (isTransientResponse(answer)) throw new Error(said);
-  throw new RoleRefusedError({
+  throw new AssumeRoleDeniedError({
     code: 'E_STORAGE',
     message: `The keys of the bucket cannot take the role ${role}: ${said}.`,
     hint: 'Check that the role trusts the owner of these keys, and `aws.s3.external_id`.',
@@ -284,4 +284,4 @@ async function assumeRole(
 }
 
 /** STS refuses the role, and a retry would not help. */
-export class RoleRefusedError extends DeployError {}
+export class AssumeRoleDeniedError extends DeployError {}

@@ -5,13 +5,13 @@ import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world
 import type { SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, queryFeOrNull } from './cluster-state.ts';
 import { UNSUPPORTED_RELEASE_HINT } from './rows.ts';
-import { SHOW_FE_SETTINGS, settingAliasesIn } from './survey-statements.ts';
+import { formerNamesOfFeSetting, SHOW_FE_SETTINGS } from './survey-statements.ts';
 
 /** Reads the settings that can change while the FE runs. Only the FE that is asked answers, with its own values. */
 export async function readMutableFeSettings(sql: SqlConnection): Promise<RunningSetting[]> {
   return (await sql.query(SHOW_FE_SETTINGS))
     .filter(row => row['IsMutable'] === 'true')
-    .map(row => ({ name: row['Key'] ?? '', aliases: settingAliasesIn(row), value: row['Value'] ?? '' }));
+    .map(row => ({ name: row['Key'] ?? '', aliases: formerNamesOfFeSetting(row), value: row['Value'] ?? '' }));
 }
 
 /** A BE setting that StarRocks has renamed. A BE shows it under both names (config.h). */

@@ -1,6 +1,11 @@
-import { type ClusterRows, type HighReplicaTable, known, unknown } from '../../planner/world/world.ts';
+import {
+  type ClusterStatusRows,
+  knownValue,
+  type TableWithTooManyReplicas,
+  unknownWithReason,
+} from '../../planner/world/world.ts';
 import { sqlName } from './quoting.ts';
-import { parseTabletTotals, RowColumns, type SqlRow } from './rows.ts';
+import { parseTabletTotals, type SqlRow, SqlRowReader } from './rows.ts';
 import type { ClusterSurvey } from './survey-types.ts';
 
 /** A table, or a materialized view, whose data lies on BEs. */
@@ -44,10 +49,10 @@ export const showPartitionsStatement = ({ path }: Pick<DataTable, 'path'>): stri
  * Returns the names of a table's partitions by the number of replicas that they should have.
  * @param rows of `showPartitionsStatement`
  */
-export function partitionsByReplicas(rows: readonly SqlRow[]): ReadonlyMap<number, ReadonlySet<string>> {
+export function partitionNamesByReplicaCount(rows: readonly SqlRow[]): ReadonlyMap<number, ReadonlySet<string>> {
   const found = new Map<number, Set<string>>();
   for (const row of rows) {
-    const columns = new RowColumns("SHOW PROC '/dbs/…/partitions'", row);
+    const columns = new SqlRowReader("SHOW PROC '/dbs/…/partitions'", row);
     const replicas = columns.number('ReplicationNum');
     // Collect the names in a set, because StarRocks lists a partition that has grown in several rows.
     found.set(replicas, (found.get(replicas) ?? new Set()).add(columns.text('PartitionName')));
@@ -59,10 +64,10 @@ export function partitionsByReplicas(rows: readonly SqlRow[]): ReadonlyMap<numbe
  * Describes a table by the partition with the most replicas.
  * @param rows of `showPartitionsStatement`
  */
-export const highestReplicaCountOf = (table: DataTable, rows: readonly SqlRow[]): HighReplicaTable => ({
+export const highestReplicaCountOf = (table: DataTable, rows: readonly SqlRow[]): TableWithTooManyReplicas => ({
   database: table.database,
   table: table.table,
-  replicas: Math.max(0, ...partitionsByReplicas(rows).keys()),
+  replicas: Math.max(0, ...partitionNamesByReplicaCount(rows).keys()),
   kind: table.materialized ? 'view' : rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole',
 });
 
@@ -94,7 +99,7 @@ export function countTabletsAtRiskWithoutBe(backendId: string, rows: readonly Sq
 }
 
 export type TabletCounts = Pick<
-  ClusterRows,
+  ClusterStatusRows,
   'unhealthy_tablets' | 'own_unhealthy' | 'inconsistent_tablets' | 'tablets' | 'replicas'
 >;
 
@@ -106,6 +111,6 @@ export function parseTabletCounts(rows: readonly SqlRow[]): TabletCounts {
 
 export function tabletHealthOf(counts: TabletCounts): ClusterSurvey['tablets'] {
   const { tablets: total, unhealthy_tablets: unhealthy, own_unhealthy } = counts;
-  if (total == null || unhealthy === null) return unknown('the answer has no totals');
-  return known({ total, unhealthy, ...(own_unhealthy !== undefined && { own_unhealthy }) });
+  if (total == null || unhealthy === null) return unknownWithReason('the answer has no totals');
+  return knownValue({ total, unhealthy, ...(own_unhealthy !== undefined && { own_unhealthy }) });
 }

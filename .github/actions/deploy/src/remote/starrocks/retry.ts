@@ -11,26 +11,26 @@ export interface RetryPolicy {
 }
 
 /** Retries long enough for a leader election: 2 to 3 s after a stop, 40 to 50 s after a network cut (observed). */
-export const ELECTION_RETRY: RetryPolicy = { limitMs: 90_000, pauseMs: 500 };
+export const LEADER_ELECTION_RETRY_POLICY: RetryPolicy = { limitMs: 90_000, pauseMs: 500 };
 
 /** The value that an attempt returns to make `withRetries` run it again. */
-export const RETRY_AGAIN = Symbol('again');
+export const RETRY_SENTINEL = Symbol('again');
 
 /**
  * Repeats an attempt as the policy says: by default while the metadata lock is taken, no FE leads, or none answers.
- * @param attempt may return `RETRY_AGAIN` until `isLate` says that the limit is over
+ * @param attempt may return `RETRY_SENTINEL` until `isLate` says that the limit is over
  * @throws the error of the last attempt
  */
 export async function withRetries<T>(
   { limitMs, pauseMs, shouldRetry = isTransientFailure }: RetryPolicy,
-  attempt: (isLate: () => boolean) => Promise<T | typeof RETRY_AGAIN>,
+  attempt: (isLate: () => boolean) => Promise<T | typeof RETRY_SENTINEL>,
 ): Promise<T> {
   const end = performance.now() + limitMs;
   const isLate = () => performance.now() >= end;
   for (;;) {
     try {
       const result = await attempt(isLate);
-      if (result !== RETRY_AGAIN) return result;
+      if (result !== RETRY_SENTINEL) return result;
     } catch (error) {
       if (isLate() || !(await shouldRetry(error))) throw error;
     }
@@ -49,7 +49,7 @@ interface FailoverOptions {
  * Connects to one candidate after the other, and returns the first connection that succeeds.
  * @throws the error of the last one that was tried
  */
-export async function connectToAny<Candidate, Connection>(
+export async function connectToFirstReachable<Candidate, Connection>(
   candidates: Iterable<Candidate>,
   connect: (candidate: Candidate) => Promise<Connection>,
   { isFinal, noCandidate = new SqlFailure('no-leader', 'No FE can be reached.') }: FailoverOptions = {},

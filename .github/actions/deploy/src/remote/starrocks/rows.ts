@@ -1,12 +1,17 @@
 import { shortIpv6 } from '#compiler/contract/address.ts';
 import { DeployError } from '../../base/error.ts';
-import { type BackendRow, type ClusterRows, type FrontendRow, IPV4_MAPPED_PREFIX } from '../../planner/world/world.ts';
+import {
+  type BackendRow,
+  type ClusterStatusRows,
+  type FrontendRow,
+  IPV4_MAPPED_PREFIX,
+} from '../../planner/world/world.ts';
 
 /** A row as text, with the columns in the order of the answer. */
 export type SqlRow = Readonly<Record<string, string>>;
 
 /** Finds columns by lower-case name, because their order and number differ between releases (3.5 put Id first). */
-export class RowColumns {
+export class SqlRowReader {
   readonly #statement: string;
   readonly #values: ReadonlyMap<string, string>;
 
@@ -80,13 +85,13 @@ export const UNSUPPORTED_RELEASE_HINT =
  * Normalizes an IPv6 address. StarRocks keeps it as it was typed, or as Java prints it for a host name, and treats all
  * spellings as one (NetUtils.isSameIP).
  */
-function hostOf(row: RowColumns): string {
+function hostOf(row: SqlRowReader): string {
   const host = row.text('IP');
   return host.startsWith(IPV4_MAPPED_PREFIX) ? host : (shortIpv6(host.replace(/%.*/, '')) ?? host);
 }
 
 function parseFrontend(raw: SqlRow): FrontendRow {
-  const row = new RowColumns('SHOW FRONTENDS', raw);
+  const row = new SqlRowReader('SHOW FRONTENDS', raw);
   return {
     name: row.text('Name'),
     host: hostOf(row),
@@ -106,7 +111,7 @@ function parseFrontend(raw: SqlRow): FrontendRow {
 }
 
 function parseBackend(raw: SqlRow): BackendRow {
-  const row = new RowColumns('SHOW BACKENDS', raw);
+  const row = new SqlRowReader('SHOW BACKENDS', raw);
   return {
     id: row.text('BackendId'),
     ...sharedColumns(row),
@@ -117,12 +122,12 @@ function parseBackend(raw: SqlRow): BackendRow {
 }
 
 function parseComputeNode(raw: SqlRow): BackendRow {
-  const row = new RowColumns('SHOW COMPUTE NODES', raw);
+  const row = new SqlRowReader('SHOW COMPUTE NODES', raw);
   return { computes: true, id: row.text('ComputeNodeId'), ...sharedColumns(row), tablet_num: 0, location: '', raw };
 }
 
 /** Reads the columns that BEs and compute nodes share. */
-const sharedColumns = (row: RowColumns): Omit<BackendRow, 'id' | 'tablet_num' | 'location' | 'raw'> => ({
+const sharedColumns = (row: SqlRowReader): Omit<BackendRow, 'id' | 'tablet_num' | 'location' | 'raw'> => ({
   host: hostOf(row),
   heartbeat_port: row.number('HeartbeatPort'),
   be_port: row.number('BePort'),
@@ -161,7 +166,7 @@ export const sessionHasRole = (rows: readonly SqlRow[]): boolean => rows.some(ro
 /** Reads the row `Total` of SHOW PROC '/statistic'; null for each number that is missing. */
 export function parseTabletTotals(
   rows: readonly SqlRow[],
-): Pick<ClusterRows, 'unhealthy_tablets' | 'inconsistent_tablets' | 'tablets' | 'replicas'> {
+): Pick<ClusterStatusRows, 'unhealthy_tablets' | 'inconsistent_tablets' | 'tablets' | 'replicas'> {
   const total = Object.entries(rows.find(row => Object.values(row).includes('Total')) ?? {});
   const count = (column: string): number | null => {
     const [, value = ''] = total.find(([name]) => name.toLowerCase() === column) ?? [];

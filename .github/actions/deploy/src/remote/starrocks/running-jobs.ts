@@ -1,5 +1,5 @@
 import type { SqlConnection } from './client.ts';
-import { type FeQueryOptions, type MachineRoute, queryFeOrNull, withNodeStreams } from './cluster-state.ts';
+import { type FeQueryOptions, type MachineRoute, queryFeOrNull, withStreamsToNodePort } from './cluster-state.ts';
 import { httpGet } from './http-get.ts';
 import type { SqlRow } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
@@ -26,7 +26,7 @@ export async function observeRunningJobs(
   { http_port, ...options }: FeQueryOptions & { readonly http_port: number },
 ): Promise<RunningJobs> {
   const place = { host: leader.address, port: http_port, path: '/metrics' };
-  const metrics = withNodeStreams(leader, http_port, options, async connect => {
+  const metrics = withStreamsToNodePort(leader, http_port, options, async connect => {
     const { status, body } = await httpGet(await connect(), place, METRICS_BYTES);
     return status === 200 ? body : '';
   });

@@ -3,7 +3,7 @@ import { plural } from '#compiler/diagnostics/wording.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { SqlConnection } from './client.ts';
 import { digitsOnly } from './replicas.ts';
-import { noRowsIfGone } from './sql-failure.ts';
+import { emptyRowsOnNotFoundError } from './sql-failure.ts';
 
 /**
  * The transaction states of the loads that a run waits for around a BE's restart. Committed loads need no wait: their
@@ -12,18 +12,21 @@ import { noRowsIfGone } from './sql-failure.ts';
 const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
 
 /** Ids of the open transactions, by the id of their database. Each INSERT and each load is one. */
-export type OpenLoads = ReadonlyMap<string, readonly string[]>;
+export type OpenTransactionIdsByDatabase = ReadonlyMap<string, readonly string[]>;
 
 /**
  * Reads the ids of all uncommitted load transactions.
  * @param databases the ids of the databases to read; null for all
  */
-export async function readOpenLoads(sql: SqlConnection, databases: readonly string[] | null): Promise<OpenLoads> {
+export async function readOpenLoads(
+  sql: SqlConnection,
+  databases: readonly string[] | null,
+): Promise<OpenTransactionIdsByDatabase> {
   const ids = databases ?? (await sql.query("SHOW PROC '/transactions'")).map(row => row['DbId'] ?? '');
   const found = new Map<string, string[]>();
   for (const id of ids) {
     // The database may have been dropped in the meantime.
-    const rows = await sql.query(`SHOW PROC '/transactions/${digitsOnly(id)}/running'`).catch(noRowsIfGone);
+    const rows = await sql.query(`SHOW PROC '/transactions/${digitsOnly(id)}/running'`).catch(emptyRowsOnNotFoundError);
     const open = rows.filter(row => UNCOMMITTED.has(row['TransactionStatus'] ?? ''));
     if (open.length > 0)
       found.set(
@@ -35,7 +38,7 @@ export async function readOpenLoads(sql: SqlConnection, databases: readonly stri
 }
 
 /** Lets the caller of a long operation receive its progress messages (`told`) and cancel it (`signal`). */
-export interface OperationWatcher {
+export interface ProgressAndAbortOptions {
   readonly told?: ((progress: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -51,7 +54,7 @@ interface Timing {
  * Waits for the loads that were already running when a BE was taken out of service or came back. A BE that shuts down
  * waits only for the loads that it coordinates, not for the others that write to it.
  */
-export class LoadWaiter {
+export class RunningLoadsWaiter {
   readonly #timing: Timing;
   /** Ids of transactions that were still open when an earlier wait timed out. Waits for other BEs ignore them. */
   readonly #overdue = new Set<string>();
@@ -70,8 +73,8 @@ export class LoadWaiter {
    * @param read reads the open loads; it returns null if the leader does not answer
    */
   async wait(
-    read: (databases: readonly string[] | null) => Promise<OpenLoads | null>,
-    { told, signal }: OperationWatcher = {},
+    read: (databases: readonly string[] | null) => Promise<OpenTransactionIdsByDatabase | null>,
+    { told, signal }: ProgressAndAbortOptions = {},
   ): Promise<void> {
     const { limitMs, leastMs, pollMs } = this.#timing;
     const began = performance.now();
@@ -91,9 +94,12 @@ export class LoadWaiter {
   }
 }
 
-const idsOf = (loads: OpenLoads): string[] => [...loads.values()].flat();
+const idsOf = (loads: OpenTransactionIdsByDatabase): string[] => [...loads.values()].flat();
 
-const filterLoads = (loads: OpenLoads, isWanted: (id: string) => boolean): OpenLoads =>
+const filterLoads = (
+  loads: OpenTransactionIdsByDatabase,
+  isWanted: (id: string) => boolean,
+): OpenTransactionIdsByDatabase =>
   new Map(
     [...loads].map(([database, ids]) => [database, ids.filter(isWanted)] as const).filter(([, ids]) => ids.length > 0),
   );

@@ -1,11 +1,11 @@
-export interface TypedStatement {
+export interface UserSqlStatement {
   readonly sql: string;
   /** True if the statement ends with \G instead of a semicolon, which asks for each column on its own line. */
   readonly vertical: boolean;
 }
 
 export interface SplitSqlResult {
-  readonly statements: readonly TypedStatement[];
+  readonly statements: readonly UserSqlStatement[];
   /** The text after the last complete statement. */
   readonly rest: string;
 }
@@ -37,7 +37,7 @@ const PART = new RegExp(
  * does.
  */
 export function splitStatements(text: string): SplitSqlResult {
-  const statements: TypedStatement[] = [];
+  const statements: UserSqlStatement[] = [];
   let begin = 0;
   /** The current statement so far, without its `#` comments, and the offset in `text` at which the rest begins. */
   let kept = { sql: '', until: 0 };
@@ -59,7 +59,7 @@ export function splitStatements(text: string): SplitSqlResult {
 }
 
 /** For SQL text that ends inside a quote, comment or function body, returns the opening delimiter and its offset. */
-export function findUnclosedPart(text: string): { readonly sign: string; readonly index: number } {
+export function findUnclosedQuoteOrComment(text: string): { readonly sign: string; readonly index: number } {
   let index = 0;
   for (const part of text.matchAll(PART)) index = part.index;
   return { sign: /^(\/\*|\$\$|.)/.exec(text.slice(index))?.[0] ?? '', index };

@@ -2,7 +2,7 @@ import { DeployError, type Problem } from '../../base/error.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 
 /** The kind of a failure, as read from an error of StarRocks or of the connection to it. */
-export type SqlFault =
+export type SqlFailureKind =
   | 'access-denied'
   /** The FE takes TLS only. */
   | 'plain-text'
@@ -25,7 +25,7 @@ export type SqlFault =
  * nearly everything, and the number of a missing privilege changed three times. The texts come from fe-core (NodeMgr,
  * SystemInfoService, SystemHandler) and from answers of real FEs.
  */
-const FAULT_PATTERNS: readonly (readonly [SqlFault, RegExp])[] = [
+const FAULT_PATTERNS: readonly (readonly [SqlFailureKind, RegExp])[] = [
   ['access-denied', /access denied for user/i],
   ['plain-text', /insecure transport/i],
   ['no-privilege', /access denied|\bprivilege/i],
@@ -41,15 +41,15 @@ const FAULT_PATTERNS: readonly (readonly [SqlFault, RegExp])[] = [
 ];
 
 /** Returns the kind of failure that an error text of StarRocks describes; `refused` for an unknown text. */
-export function classifySqlError(message: string): SqlFault {
+export function classifySqlError(message: string): SqlFailureKind {
   return FAULT_PATTERNS.find(([, text]) => text.test(message))?.[0] ?? 'refused';
 }
 
 /** Returns true if the fault may go away by itself, so that a retry makes sense. */
-export const isTransientFault = (fault: SqlFault): boolean =>
+export const isTransientFault = (fault: SqlFailureKind): boolean =>
   fault === 'busy' || fault === 'no-leader' || fault === 'timeout' || fault === 'closed';
 
-const ADVICE_BY_FAULT: Record<SqlFault, Pick<Problem, 'code' | 'hint'>> = {
+const ADVICE_BY_FAULT: Record<SqlFailureKind, Pick<Problem, 'code' | 'hint'>> = {
   'access-denied': {
     code: 'E_SQL_LOGIN',
     hint: 'Check the StarRocks password that this run was given.',
@@ -81,11 +81,11 @@ const ADVICE_BY_FAULT: Record<SqlFault, Pick<Problem, 'code' | 'hint'>> = {
 
 /** A statement, a login or a connection to an FE failed. */
 export class SqlFailure extends DeployError {
-  readonly fault: SqlFault;
+  readonly fault: SqlFailureKind;
   readonly #user: string;
 
   /** @param user the StarRocks user who sent the statement; the hint for a missing privilege names this user */
-  constructor(fault: SqlFault, message: string, user = 'root') {
+  constructor(fault: SqlFailureKind, message: string, user = 'root') {
     const { code, hint } = ADVICE_BY_FAULT[fault];
     super({ code, hint: fault === 'no-privilege' ? `${hint}${grantStatementsFor(message, user)}` : hint, message });
     this.name = 'SqlFailure';
@@ -112,22 +112,23 @@ function grantStatementsFor(message: string, user: string): string {
 }
 
 /** A handler for `catch`: turns a "does not exist" error of StarRocks into an empty result, and rethrows all others. */
-export function noRowsIfGone(error: unknown): never[] {
+export function emptyRowsOnNotFoundError(error: unknown): never[] {
   if (error instanceof SqlFailure && error.fault === 'does-not-exist') return [];
   throw error;
 }
 
 /** Returns the message of any error without its full stop, as part of a sentence. */
-export const errorMessageAsClause = (error: unknown): string =>
+export const errorMessageWithoutPeriod = (error: unknown): string =>
   (error instanceof Error ? error.message : String(error)).trim().replace(/\.$/, '');
 
-/** Returns the first line of `errorMessageAsClause`, for a report that has one line for each failure. */
-export const errorHeadline = (error: unknown): string => errorMessageAsClause(error).replace(/\.?\s*[\r\n].*/s, '');
+/** Returns the first line of `errorMessageWithoutPeriod`, for a report that has one line for each failure. */
+export const errorHeadline = (error: unknown): string =>
+  errorMessageWithoutPeriod(error).replace(/\.?\s*[\r\n].*/s, '');
 
 /**
  * Reduces an error message to StarRocks' own text, on one line and without final full stops, for use inside a sentence.
  */
-export const starrocksMessageClause = (message: string): string =>
+export const bareStarRocksErrorText = (message: string): string =>
   message
     .replace(/^StarRocks answers: /, '')
     .replace(/\s+/g, ' ')

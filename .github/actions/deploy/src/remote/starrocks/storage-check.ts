@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../base/error.ts';
 import type { MachineRoute } from './cluster-state.ts';
 import {
-  BucketLogin,
+  BucketCredentialsProvider,
   bucketUrls,
   iamRoleOf,
   isTransientResponse,
@@ -45,7 +45,7 @@ async function checkBucket(service: StorageService, settings: VolumeSettings, { 
   // Do not assume the IAM role of a storage volume: it is meant for the machines, and this run's keys may not be
   // allowed to.
   const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
-  const keys = isOfMachines ? null : await new BucketLogin(settings).keys(service);
+  const keys = isOfMachines ? null : await new BucketCredentialsProvider(settings).keys(service);
   const attempt = async (address: string): Promise<Outcome> => {
     // Without keys no object can be written, but the service still says if the bucket does not exist.
     if (keys === null) {

@@ -40,7 +40,7 @@ interface VolumeShown extends StorageVolume {
  * Returns the default volume. While there is none, returns the one that this tool has created, or else one at the
  * wanted location. null: there is no such volume.
  */
-export async function readVolume(sql: SqlConnection, settings: VolumeSettings): Promise<StorageVolume | null> {
+export async function readStorageVolume(sql: SqlConnection, settings: VolumeSettings): Promise<StorageVolume | null> {
   const found = await findVolume(sql, settings);
   if (found === null) return null;
   const { shown: _properties, ...volume } = found;
@@ -88,7 +88,7 @@ const IMMUTABLE_PROPERTY = /_partitioned_prefix$/;
  * The S3 properties that make StarRocks use a machine's own AWS credentials, each set to off. If one is on, it
  * overrides the access keys (AwsCloudCredential.java).
  */
-export const MACHINE_LOGIN_PROPERTIES = {
+export const S3_INSTANCE_CREDENTIALS_OFF = {
   'aws.s3.use_instance_profile': 'false',
   'aws.s3.use_aws_sdk_default_behavior': 'false',
 };
@@ -124,13 +124,13 @@ const ignoresKeys = (shown: VolumeShown['shown'], { properties, secrets }: Volum
  * Creates the volume, or gives it other properties, and makes it the default.
  * @throws SqlFailure without the secrets, which StarRocks may quote in an error
  */
-export async function writeVolume(sql: SqlConnection, settings: VolumeSettings): Promise<void> {
+export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: VolumeSettings): Promise<void> {
   const { location, properties, secrets } = settings;
   const there = await findVolume(sql, settings);
   const comment = sqlLiteral(commentOf(settings));
   const type = VOLUME_TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
   const name = sqlName(there?.name ?? VOLUME_NAME);
-  const off = { ...clearedProperties(there?.shown ?? {}), ...(type === 'S3' && MACHINE_LOGIN_PROPERTIES) };
+  const off = { ...clearedProperties(there?.shown ?? {}), ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF) };
   const all = { enabled: 'true', ...off, ...withEndpointScheme(properties), ...secrets };
   const changeable = Object.fromEntries(Object.entries(all).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)));
   const statements = [

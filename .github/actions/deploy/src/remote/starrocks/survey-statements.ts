@@ -1,8 +1,8 @@
-import { SELF_ADJUSTED_SETTINGS } from '#compiler/releases/live-settings.ts';
+import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
 import { sqlName } from './quoting.ts';
 import { STATISTICS_DATABASE } from './replicas.ts';
 import type { SqlRow } from './rows.ts';
-import type { LowReplicaTables, SettingValues, StorageDisk, SurveyedVolume } from './survey-types.ts';
+import type { LowReplicaTables, SettingValues, StorageDisk, StorageVolumeDescription } from './survey-types.ts';
 
 const REPLICAS_EXPRESSION = "get_json_string(PROPERTIES, '$.replication_num')";
 
@@ -14,14 +14,14 @@ export const lowReplicaTablesStatement = (limit: number): string =>
   `SELECT TABLE_SCHEMA, TABLE_NAME, ${REPLICAS_EXPRESSION} AS REPLICAS FROM information_schema.tables_config WHERE ${REPLICAS_EXPRESSION} IN ('1', '2') AND TABLE_SCHEMA <> '${STATISTICS_DATABASE}' LIMIT ${limit + 1}`;
 
 export const parseLowReplicaTables = (rows: readonly SqlRow[], limit: number): LowReplicaTables => ({
-  ...groupByReplicas(
+  ...groupTablesByReplicaCount(
     rows.slice(0, limit).map(row => [`${row['TABLE_SCHEMA']}.${row['TABLE_NAME']}`, Number(row['REPLICAS'])]),
   ),
   cut: rows.length > limit,
 });
 
 /** Sorts table names into those with one replica and those with two. @param tables each name with its replica count */
-export function groupByReplicas(
+export function groupTablesByReplicaCount(
   tables: readonly (readonly [name: string, replicas: number])[],
 ): Omit<LowReplicaTables, 'cut'> {
   const named = (count: number) => tables.flatMap(([name, replicas]) => (replicas === count ? [name] : [])).sort();
@@ -40,7 +40,7 @@ export function parseChangedBeSettings(rows: readonly SqlRow[]): Record<string, 
   const found: Record<string, Record<string, string>> = {};
   for (const row of rows) {
     const { BE_ID: id = '', NAME: name = '', VALUE: value = '' } = row;
-    if (!isDefaultValue(value, row['DEFAULT'] ?? '') && !SELF_ADJUSTED_SETTINGS.be.has(name))
+    if (!isDefaultValue(value, row['DEFAULT'] ?? '') && !SETTINGS_NODES_CHANGE_THEMSELVES.be.has(name))
       found[id] = { ...found[id], [name]: value };
   }
   return found;
@@ -80,7 +80,7 @@ export const parseStorageDisks = (rows: readonly SqlRow[]): StorageDisk[] =>
 export const describeVolumeStatement = (name: string): string => `DESC STORAGE VOLUME ${sqlName(name)}`;
 
 /** Parses a storage volume's location and properties from its row of DESC STORAGE VOLUME. */
-export function parseStorageVolume(row: SqlRow): SurveyedVolume {
+export function parseStorageVolume(row: SqlRow): StorageVolumeDescription {
   const properties = row['Params'] ?? '';
   return { location: row['Location'] ?? '', properties: properties === '' ? {} : JSON.parse(properties) };
 }
@@ -88,11 +88,11 @@ export function parseStorageVolume(row: SqlRow): SurveyedVolume {
 export const SHOW_FE_SETTINGS = 'ADMIN SHOW FRONTEND CONFIG';
 
 /** Returns the former names of an FE setting, from its row of ADMIN SHOW FRONTEND CONFIG (`[disable_balance]`). */
-export const settingAliasesIn = (row: SqlRow): string[] => row['AliasNames']?.match(/\w+/g) ?? [];
+export const formerNamesOfFeSetting = (row: SqlRow): string[] => row['AliasNames']?.match(/\w+/g) ?? [];
 
 /** Parses ADMIN SHOW FRONTEND CONFIG into a map from each former name of a setting to its current name. */
-export const parseFeAliases = (rows: readonly SqlRow[]): SettingValues =>
-  Object.fromEntries(rows.flatMap(row => settingAliasesIn(row).map(alias => [alias, row['Key'] ?? ''])));
+export const parseFeSettingAliases = (rows: readonly SqlRow[]): SettingValues =>
+  Object.fromEntries(rows.flatMap(row => formerNamesOfFeSetting(row).map(alias => [alias, row['Key'] ?? ''])));
 
 export const parseFeSettings = (rows: readonly SqlRow[]): SettingValues =>
   Object.fromEntries(rows.map(row => [row['Key'] ?? '', row['Value'] ?? '']));

@@ -1,4 +1,4 @@
-import type { BackendRow, FrontendRow, Known } from '../../planner/world/world.ts';
+import type { BackendRow, FrontendRow, KnownOrUnknown } from '../../planner/world/world.ts';
 
 /** Everything that `surveyCluster` read from a running cluster over SQL, as plain data. */
 export interface ClusterSurvey {
@@ -15,20 +15,20 @@ export interface ClusterSurvey {
   readonly frontends: readonly FrontendRow[];
   readonly backends: readonly BackendRow[];
   readonly compute_nodes: readonly BackendRow[];
-  readonly tablets: Known<TabletHealth>;
-  readonly thin_tables: Known<LowReplicaTables>;
+  readonly tablets: KnownOrUnknown<TabletHealth>;
+  readonly thin_tables: KnownOrUnknown<LowReplicaTables>;
   /** The default storage volume of a shared-data cluster; null if it has none. Absent if BEs hold the data. */
-  readonly volume?: Known<SurveyedVolume | null>;
+  readonly volume?: KnownOrUnknown<StorageVolumeDescription | null>;
   /** The storage disks of each BE, by BackendId. */
-  readonly disks: Readonly<Record<string, Known<readonly StorageDisk[]>>>;
+  readonly disks: Readonly<Record<string, KnownOrUnknown<readonly StorageDisk[]>>>;
   /** Every setting of each FE, by address. */
-  readonly fe_settings: Readonly<Record<string, Known<SettingValues>>>;
+  readonly fe_settings: Readonly<Record<string, KnownOrUnknown<SettingValues>>>;
   /** The current name of each renamed FE setting, by the former name that conf files may still use. */
   readonly fe_aliases: SettingValues;
   /** Global variables that differ from those of a new cluster. */
-  readonly variables?: Known<SettingValues>;
+  readonly variables?: KnownOrUnknown<SettingValues>;
   /** Settings of each BE that differ from StarRocks' defaults, by BackendId. */
-  readonly be_settings: Known<Readonly<Record<string, SettingValues>>>;
+  readonly be_settings: KnownOrUnknown<Readonly<Record<string, SettingValues>>>;
 }
 
 export interface TabletHealth {
@@ -43,7 +43,7 @@ export interface TabletHealth {
 }
 
 /** The default storage volume. */
-export interface SurveyedVolume {
+export interface StorageVolumeDescription {
   readonly location: string;
   /** StarRocks shows secrets as asterisks. */
   readonly properties: SettingValues;
@@ -73,7 +73,7 @@ export interface StorageDisk {
   readonly total: string;
 }
 
-export interface SurveyAccess {
+export interface FeAddressAndCredentials {
   readonly host: string;
   readonly query_port: number;
   readonly user: string;

@@ -3,7 +3,13 @@ import { hostPort } from '#compiler/contract/address.ts';
 import { NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../../base/error.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import { type BackendRow, type FrontendRow, type Known, known, unknown } from '../../planner/world/world.ts';
+import {
+  type BackendRow,
+  type FrontendRow,
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '../../planner/world/world.ts';
 import { dialTcp } from '../ssh/dial.ts';
 import { connectSql, type SqlCredentials } from './client.ts';
 import {
@@ -15,7 +21,7 @@ import {
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { parseTabletCounts, tabletHealthOf } from './replicas.ts';
 import { type SqlRow, sessionHasRole } from './rows.ts';
-import { starrocksMessageClause } from './sql-failure.ts';
+import { bareStarRocksErrorText } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 import {
   changedBeSettingsStatement,
@@ -23,7 +29,7 @@ import {
   HAS_ADMIN_ROLE_SQL,
   lowReplicaTablesStatement,
   parseChangedBeSettings,
-  parseFeAliases,
+  parseFeSettingAliases,
   parseFeSettings,
   parseLowReplicaTables,
   parseStorageDisks,
@@ -33,14 +39,14 @@ import {
 } from './survey-statements.ts';
 import type {
   ClusterSurvey,
+  FeAddressAndCredentials,
   SettingValues,
   StorageDisk,
-  SurveyAccess,
-  SurveyedVolume,
+  StorageVolumeDescription,
   SurveyLimits,
 } from './survey-types.ts';
-import { surveyLowReplicaTables } from './table-replicas.ts';
-import { parseMembersInUtc, SESSION_IN_UTC } from './time-zones.ts';
+import { findLowReplicaTablesAsNonAdmin } from './table-replicas.ts';
+import { parseMembersInUtc, SET_TIME_ZONE_UTC_SQL } from './time-zones.ts';
 
 export const SURVEY_LIMITS: SurveyLimits = {
   time: 60_000,
@@ -58,14 +64,14 @@ export const SURVEY_LIMITS: SurveyLimits = {
  * @throws SqlFailure or DeployError if the login fails, or if the FE cannot list the nodes
  */
 export async function surveyCluster(
-  access: SurveyAccess,
+  access: FeAddressAndCredentials,
   limits: SurveyLimits = SURVEY_LIMITS,
 ): Promise<ClusterSurvey> {
   const end = performance.now() + limits.time;
   const reader = readerOf(access, limits, end);
   try {
     await reader.connect();
-    await reader.set(SESSION_IN_UTC);
+    await reader.set(SET_TIME_ZONE_UTC_SQL);
     // Let StarRocks end a query that the survey no longer waits for.
     await reader.set(`SET query_timeout = ${Math.ceil((0.8 * limits.statement) / 1000)}`);
     const { led, frontends, backends, compute_nodes } = await readMembers(reader);
@@ -85,17 +91,17 @@ export async function surveyCluster(
       compute_nodes,
       tablets: await readTabletHealth(reader, backends, limits),
       thin_tables: isShared
-        ? known({ one_replica: [], two_replicas: [], cut: false })
+        ? knownValue({ one_replica: [], two_replicas: [], cut: false })
         : seesAll
           ? mapKnown(await reader.ask(lowReplicaTablesStatement(limits.tables)), rows =>
               parseLowReplicaTables(rows, limits.tables),
             )
-          : await surveyLowReplicaTables(access, limits, end),
+          : await findLowReplicaTablesAsNonAdmin(access, limits, end),
       ...(isShared && { volume: await defaultVolume(reader, seesAll ? null : access.user) }),
       be_settings: beSettingsIfComplete(await reader.ask(changedBeSettingsStatement(limits.settings)), limits.settings),
       disks: await readDisks(reader, backends, limits),
       variables: await changedGlobals(reader),
-      fe_aliases: config.known ? parseFeAliases(config.value) : {},
+      fe_aliases: config.known ? parseFeSettingAliases(config.value) : {},
       fe_settings: await settingsOfFes(frontends, own, access, limits, end),
     };
   } finally {
@@ -103,7 +109,7 @@ export async function surveyCluster(
   }
 }
 
-const readerOf = (access: SurveyAccess, limits: SurveyLimits, end: number): SurveyReader =>
+const readerOf = (access: FeAddressAndCredentials, limits: SurveyLimits, end: number): SurveyReader =>
   new SurveyReader({
     user: access.user,
     password: access.password,
@@ -112,11 +118,14 @@ const readerOf = (access: SurveyAccess, limits: SurveyLimits, end: number): Surv
     end,
   });
 
-const mapKnown = <From, To>(answer: Known<From>, change: (value: From) => To): Known<To> =>
-  answer.known ? known(change(answer.value)) : answer;
+const mapKnown = <From, To>(answer: KnownOrUnknown<From>, change: (value: From) => To): KnownOrUnknown<To> =>
+  answer.known ? knownValue(change(answer.value)) : answer;
 
 /** Asks one FE only for the members of its cluster. @throws as `surveyCluster` does */
-export async function surveyMembers(access: SurveyAccess, limits: SurveyLimits = SURVEY_LIMITS): Promise<Members> {
+export async function readClusterMembersFromFe(
+  access: FeAddressAndCredentials,
+  limits: SurveyLimits = SURVEY_LIMITS,
+): Promise<Members> {
   const reader = readerOf(access, limits, performance.now() + limits.time);
   try {
     await reader.connect();
@@ -143,7 +152,7 @@ async function readMembers(reader: SurveyReader): Promise<Members> {
   return { led, ...parseMembersInUtc(fes, bes, cns, Date.now()) };
 }
 
-function requireRows(answer: Known<SqlRow[]>, first: Known<SqlRow[]>): SqlRow[] {
+function requireRows(answer: KnownOrUnknown<SqlRow[]>, first: KnownOrUnknown<SqlRow[]>): SqlRow[] {
   if (answer.known) return answer.value;
   throw new DeployError({
     code: 'E_NO_MEMBERS',
@@ -158,12 +167,12 @@ async function readTabletHealth(
   { replicas }: SurveyLimits,
 ): Promise<ClusterSurvey['tablets']> {
   const held = backends.reduce((sum, { tablet_num }) => sum + tablet_num, 0);
-  if (held > replicas) return unknown(`${held} replicas are too many to count without load`);
+  if (held > replicas) return unknownWithReason(`${held} replicas are too many to count without load`);
   const answer = await reader.ask("SHOW PROC '/statistic'");
   return answer.known ? tabletHealthOf(parseTabletCounts(answer.value)) : answer;
 }
 
-async function seesEverything(reader: SurveyReader, { user }: SurveyAccess): Promise<boolean> {
+async function seesEverything(reader: SurveyReader, { user }: FeAddressAndCredentials): Promise<boolean> {
   if (user === ROOT_USER) return true;
   const answer = await reader.ask(HAS_ADMIN_ROLE_SQL);
   return answer.known && sessionHasRole(answer.value);
@@ -173,20 +182,25 @@ async function seesEverything(reader: SurveyReader, { user }: SurveyAccess): Pro
  * Reads the default storage volume; null if the cluster has none.
  * @param blind the user's name if that user may lack the right to see all volumes; otherwise null
  */
-async function defaultVolume(reader: SurveyReader, blind: string | null): Promise<Known<SurveyedVolume | null>> {
+async function defaultVolume(
+  reader: SurveyReader,
+  blind: string | null,
+): Promise<KnownOrUnknown<StorageVolumeDescription | null>> {
   const names = await reader.ask('SHOW STORAGE VOLUMES');
   if (!names.known) return names;
   for (const name of names.value.flatMap(row => Object.values(row).slice(0, 1))) {
     const volume = await reader.ask(describeVolumeStatement(name));
     if (!volume.known) return volume;
-    if (volume.value[0]?.['IsDefault'] === 'true') return known(parseStorageVolume(volume.value[0]));
+    if (volume.value[0]?.['IsDefault'] === 'true') return knownValue(parseStorageVolume(volume.value[0]));
   }
   if (blind !== null)
-    return unknown(`${blind} sees no default volume: \`GRANT USAGE ON ALL STORAGE VOLUMES TO USER '${blind}'\``);
-  return known(null);
+    return unknownWithReason(
+      `${blind} sees no default volume: \`GRANT USAGE ON ALL STORAGE VOLUMES TO USER '${blind}'\``,
+    );
+  return knownValue(null);
 }
 
-async function changedGlobals(reader: SurveyReader): Promise<Known<SettingValues>> {
+async function changedGlobals(reader: SurveyReader): Promise<KnownOrUnknown<SettingValues>> {
   await reader.ask(SHOW_HIDDEN_VARIABLES);
   const [global, session] = [await reader.ask(SHOW_GLOBAL_VARIABLES), await reader.ask(SHOW_VERBOSE_VARIABLES)];
   if (!session.known) return session;
@@ -199,9 +213,9 @@ async function changedGlobals(reader: SurveyReader): Promise<Known<SettingValues
 }
 
 /** Returns the BEs' settings, or unknown if the answer hit the row limit and so may lack an important setting. */
-const beSettingsIfComplete = (answer: Known<SqlRow[]>, limit: number): ClusterSurvey['be_settings'] =>
+const beSettingsIfComplete = (answer: KnownOrUnknown<SqlRow[]>, limit: number): ClusterSurvey['be_settings'] =>
   answer.known && answer.value.length >= limit
-    ? unknown(`the BEs have more than ${limit} settings of their own`)
+    ? unknownWithReason(`the BEs have more than ${limit} settings of their own`)
     : mapKnown(answer, parseChangedBeSettings);
 
 async function readDisks(
@@ -211,29 +225,32 @@ async function readDisks(
 ): Promise<ClusterSurvey['disks']> {
   const used = ({ raw }: BackendRow): number => Number.parseFloat(raw['MaxDiskUsedPct'] ?? '') || 0;
   const fullest = backends.toSorted((a, b) => used(b) - used(a));
-  const found: Record<string, Known<readonly StorageDisk[]>> = {};
+  const found: Record<string, KnownOrUnknown<readonly StorageDisk[]>> = {};
   for (const [at, { id }] of fullest.entries())
     found[id] =
       at < limits.backends
         ? mapKnown(await reader.ask(showBackendDisksStatement(id)), parseStorageDisks)
-        : unknown(`only the ${limits.backends} fullest BEs were asked`);
+        : unknownWithReason(`only the ${limits.backends} fullest BEs were asked`);
   return found;
 }
 
 /** Asks each FE for its settings, which it keeps in its own memory and shows to its own clients only. */
 async function settingsOfFes(
   frontends: readonly FrontendRow[],
-  own: Known<SettingValues>,
-  access: SurveyAccess,
+  own: KnownOrUnknown<SettingValues>,
+  access: FeAddressAndCredentials,
   limits: SurveyLimits,
   end: number,
 ): Promise<ClusterSurvey['fe_settings']> {
   const asked = await Promise.all(
-    frontends.map(async ({ host, alive, query_port }, at): Promise<[string, Known<SettingValues>]> => {
+    frontends.map(async ({ host, alive, query_port }, at): Promise<[string, KnownOrUnknown<SettingValues>]> => {
       if (host === access.host) return [host, own];
-      if (!alive || query_port < 1) return [host, unknown('it is not alive')];
+      if (!alive || query_port < 1) return [host, unknownWithReason('it is not alive')];
       if (at >= limits.frontends)
-        return [host, unknown(`only ${limits.frontends} FE${limits.frontends === 1 ? ' was' : 's were'} asked`)];
+        return [
+          host,
+          unknownWithReason(`only ${limits.frontends} FE${limits.frontends === 1 ? ' was' : 's were'} asked`),
+        ];
       const reader = readerOf({ ...access, host, query_port }, limits, end);
       const answer = mapKnown(await reader.ask(SHOW_FE_SETTINGS), parseFeSettings);
       reader.close();
@@ -267,13 +284,13 @@ class SurveyReader extends SqlSession {
   }
 
   /** Runs a query. Returns an `unknown` value with the reason if it fails or the deadline has passed. */
-  async ask(statement: string): Promise<Known<SqlRow[]>> {
-    if (performance.now() > this.#end) return unknown('the time of this look was over');
+  async ask(statement: string): Promise<KnownOrUnknown<SqlRow[]>> {
+    if (performance.now() > this.#end) return unknownWithReason('the time of this look was over');
     try {
-      return known(await this.once(sql => sql.query(statement)));
+      return knownValue(await this.once(sql => sql.query(statement)));
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      return unknown(starrocksMessageClause(error.message));
+      return unknownWithReason(bareStarRocksErrorText(error.message));
     }
   }
 }

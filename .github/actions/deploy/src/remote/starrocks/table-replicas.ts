@@ -1,17 +1,22 @@
 import { withDeadline } from '../../base/deadline.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import { type HighReplicaTable, type Known, known, unknown } from '../../planner/world/world.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  type TableWithTooManyReplicas,
+  unknownWithReason,
+} from '../../planner/world/world.ts';
 import { dialTcp } from '../ssh/dial.ts';
 import { connectSql, type SqlConnection } from './client.ts';
-import { type FeQueryOptions, type MachineRoute, withFeConnection, withNodeStreams } from './cluster-state.ts';
-import { logInToFe, type SqlAccess } from './login.ts';
+import { type FeQueryOptions, type MachineRoute, withFeConnection, withStreamsToNodePort } from './cluster-state.ts';
+import { type FeConnectionSettings, logInToFe } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import {
   countTabletsAtRiskWithoutBe,
   type DataTable,
   highestReplicaCountOf,
   parseDataTables,
-  partitionsByReplicas,
+  partitionNamesByReplicaCount,
   SHOW_PROC_DBS,
   STATISTICS_DATABASE,
   showPartitionsStatement,
@@ -19,15 +24,15 @@ import {
   showTablesStatement,
 } from './replicas.ts';
 import { sessionHasRole } from './rows.ts';
-import { SqlFailure, starrocksMessageClause } from './sql-failure.ts';
+import { bareStarRocksErrorText, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 import {
-  groupByReplicas,
+  groupTablesByReplicaCount,
   HAS_ADMIN_ROLE_SQL,
   lowReplicaTablesStatement,
   parseLowReplicaTables,
 } from './survey-statements.ts';
-import type { LowReplicaTables, SurveyAccess, SurveyLimits } from './survey-types.ts';
+import type { FeAddressAndCredentials, LowReplicaTables, SurveyLimits } from './survey-types.ts';
 
 /**
  * How many connections query tables at the same time. Each table needs a statement, and so a round trip, of its own.
@@ -35,7 +40,7 @@ import type { LowReplicaTables, SurveyAccess, SurveyLimits } from './survey-type
 const PARALLEL_CONNECTIONS = 8;
 
 /** Opens a connection whose statements the leader answers, because the rows of a follower may be old. */
-async function loginForwardingToLeader(access: SqlAccess): Promise<SqlConnection> {
+async function loginForwardingToLeader(access: FeConnectionSettings): Promise<SqlConnection> {
   const { sql } = await logInToFe(access);
   await sql.query(FORWARD_TO_LEADER);
   return sql;
@@ -88,7 +93,7 @@ const queryTablesOnLeader = <T>(
   wanted: (table: DataTable) => boolean,
   work: (sql: SqlConnection, table: DataTable) => Promise<T>,
 ): Promise<T[] | null> =>
-  withNodeStreams(ask, query_port, options, async connect => {
+  withStreamsToNodePort(ask, query_port, options, async connect => {
     const open = () => loginForwardingToLeader({ connect, ...options });
     return queryEachTable((await listDataTables(await open())).filter(wanted), open, work);
   }).catch(() => null);
@@ -101,11 +106,11 @@ const SHARE_OF_SURVEY_TIME = 1 / 3;
  * partitions of each table, which needs no right on the table, only OPERATE on SYSTEM.
  * @param end `performance.now()` at which the survey ends
  */
-export async function surveyLowReplicaTables(
-  { user, password, host, query_port }: SurveyAccess,
+export async function findLowReplicaTablesAsNonAdmin(
+  { user, password, host, query_port }: FeAddressAndCredentials,
   limits: SurveyLimits,
   end: number,
-): Promise<Known<LowReplicaTables>> {
+): Promise<KnownOrUnknown<LowReplicaTables>> {
   const connect = () => dialTcp(host, query_port, limits.statement);
   const logIn = () => connectSql(connect, { user, password, queryTimeoutMs: limits.statement });
   const sessions: SqlSession[] = [];
@@ -114,11 +119,11 @@ export async function surveyLowReplicaTables(
     sessions.push(session);
     return session.connect();
   };
-  const look = async (): Promise<Known<LowReplicaTables>> => {
+  const look = async (): Promise<KnownOrUnknown<LowReplicaTables>> => {
     const tables = (await listDataTables(await open())).filter(({ database }) => database !== STATISTICS_DATABASE);
     if (tables.length > limits.tables)
-      return unknown(`${tables.length} tables are too many ${tooManyTablesAdvice(user)}`);
-    return known({ ...groupByReplicas(await queryEachTable(tables, open, fewestReplicas)), cut: false });
+      return unknownWithReason(`${tables.length} tables are too many ${tooManyTablesAdvice(user)}`);
+    return knownValue({ ...groupTablesByReplicaCount(await queryEachTable(tables, open, fewestReplicas)), cut: false });
   };
   const ms = Math.max(0, Math.min(SHARE_OF_SURVEY_TIME * limits.time, end - performance.now()));
   const late = () =>
@@ -130,7 +135,7 @@ export async function surveyLowReplicaTables(
     return await withDeadline(look(), { ms, late });
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    return unknown(starrocksMessageClause(error.message));
+    return unknownWithReason(bareStarRocksErrorText(error.message));
   } finally {
     for (const session of sessions) session.close();
   }
@@ -140,7 +145,7 @@ async function fewestReplicas(
   sql: SqlConnection,
   table: DataTable,
 ): Promise<readonly [name: string, replicas: number]> {
-  const counts = partitionsByReplicas(await sql.query(showPartitionsStatement(table))).keys();
+  const counts = partitionNamesByReplicaCount(await sql.query(showPartitionsStatement(table))).keys();
   return [`${table.database}.${table.table}`, Math.min(...counts)];
 }
 
@@ -148,10 +153,10 @@ async function fewestReplicas(
  * Finds tables that have a partition with one or two replicas, through a machine of the cluster. Sends one statement
  * for each table, and needs no BE.
  */
-export async function findLowReplicasByPartition(
+export async function findTablesWithLowReplicaPartitions(
   ask: MachineRoute,
   options: FeQueryOptions,
-): Promise<Known<readonly string[]>> {
+): Promise<KnownOrUnknown<readonly string[]>> {
   const replicas = await queryTablesOnLeader(
     ask,
     options,
@@ -159,11 +164,11 @@ export async function findLowReplicasByPartition(
     fewestReplicas,
   );
   if (replicas === null)
-    return unknown(
+    return unknownWithReason(
       `the leader did not show all tables within ${options.timeoutMs / 1000} s, the limit \`timeouts.query\``,
     );
-  const { one_replica, two_replicas } = groupByReplicas(replicas);
-  return known([...one_replica, ...two_replicas]);
+  const { one_replica, two_replicas } = groupTablesByReplicaCount(replicas);
+  return knownValue([...one_replica, ...two_replicas]);
 }
 
 const tooManyTablesAdvice = (user: string): string =>
@@ -172,20 +177,20 @@ const tooManyTablesAdvice = (user: string): string =>
 const MAX_LISTED_TABLES = 1000;
 
 /** Finds tables defined with one or two replicas, in one query. Needs a user who sees every table. */
-export async function findLowReplicasByDefinition(
+export async function findTablesDefinedWithFewReplicas(
   ask: MachineRoute,
   options: FeQueryOptions,
-): Promise<Known<LowReplicaTables>> {
+): Promise<KnownOrUnknown<LowReplicaTables>> {
   try {
     return await withFeConnection(ask, options, async sql => {
       if (options.user !== ROOT_USER && !sessionHasRole(await sql.query(HAS_ADMIN_ROLE_SQL)))
-        return unknown(`${options.user} may not list all tables`);
-      return known(
+        return unknownWithReason(`${options.user} may not list all tables`);
+      return knownValue(
         parseLowReplicaTables(await sql.query(lowReplicaTablesStatement(MAX_LISTED_TABLES)), MAX_LISTED_TABLES),
       );
     });
   } catch (error) {
-    return unknown(error instanceof Error ? starrocksMessageClause(error.message) : 'no answer');
+    return unknownWithReason(error instanceof Error ? bareStarRocksErrorText(error.message) : 'no answer');
   }
 }
 
@@ -199,13 +204,13 @@ export async function findTablesWithTooManyReplicas(
   ask: MachineRoute,
   backends: number,
   options: FeQueryOptions,
-): Promise<readonly HighReplicaTable[] | null> {
+): Promise<readonly TableWithTooManyReplicas[] | null> {
   // Skip StarRocks' own statistics tables, whose replica count it lowers by itself.
   const isOfUser = ({ database }: DataTable) => database !== STATISTICS_DATABASE;
   const all = await queryTablesOnLeader(ask, options, isOfUser, async (sql, table) =>
     highestReplicaCountOf(table, await sql.query(showPartitionsStatement(table))),
   );
-  const name = ({ database, table }: HighReplicaTable): string => `${database}.${table}`;
+  const name = ({ database, table }: TableWithTooManyReplicas): string => `${database}.${table}`;
   return all?.filter(({ replicas }) => replicas > backends).sort((a, b) => (name(a) < name(b) ? -1 : 1)) ?? null;
 }
 
@@ -238,7 +243,7 @@ async function countScarceInTable(
   table: DataTable,
   ids: readonly string[],
 ): Promise<CountsByBackend> {
-  const groups = partitionsByReplicas(await sql.query(showPartitionsStatement(table)));
+  const groups = partitionNamesByReplicaCount(await sql.query(showPartitionsStatement(table)));
   const counts = new Map(ids.map(id => [id, 0]));
   for (const [wanted, partitions] of groups) {
     const rows = await sql.query(showReplicaStatusStatement(table, groups.size === 1 ? null : partitions));

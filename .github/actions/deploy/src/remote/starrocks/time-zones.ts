@@ -3,7 +3,7 @@ import type { BackendRow } from '../../planner/world/world.ts';
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows, type SqlRow } from './rows.ts';
 
 /** Makes SHOW print times in UTC. This works up to StarRocks 4.0; 4.1 always prints UTC+8 (observed). */
-export const SESSION_IN_UTC = "SET time_zone = '+00:00'";
+export const SET_TIME_ZONE_UTC_SQL = "SET time_zone = '+00:00'";
 
 /** Time zones differ by multiples of a quarter of an hour. */
 const QUARTER_MS = 15 * 60_000;
@@ -64,7 +64,7 @@ const REPORT_TIME = /"lastSuccessReportTabletsTime":"(\d[^"]+)"/;
  * derived, because a living BE reports every minute.
  * @param now milliseconds since the epoch, by the cluster's clocks
  */
-export function withTabletReportTimes(rows: readonly BackendRow[], now: number): BackendRow[] {
+export function addLastTabletReportTime(rows: readonly BackendRow[], now: number): BackendRow[] {
   // Shape the times as heartbeats, so that the functions for time zones can convert them.
   const reports = rows.map(({ raw, alive }) => {
     const [, time = 'NULL'] = REPORT_TIME.exec(raw['Status'] ?? '') ?? [];

@@ -3,8 +3,8 @@ import type { UnhealthyTablet } from '../../planner/world/unhealthy-tablets.ts';
 import type { SqlConnection } from './client.ts';
 import { sqlName } from './quoting.ts';
 import { type DataTable, digitsOnly, STATISTICS_DATABASE, showPartitionsStatement } from './replicas.ts';
-import { RowColumns, type SqlRow } from './rows.ts';
-import { noRowsIfGone, SqlFailure } from './sql-failure.ts';
+import { type SqlRow, SqlRowReader } from './rows.ts';
+import { emptyRowsOnNotFoundError, SqlFailure } from './sql-failure.ts';
 
 /**
  * Reads the state of the replicas of each unhealthy tablet from the leader. That takes two statements for each table
@@ -17,7 +17,7 @@ export async function readUnhealthyTablets(sql: SqlConnection): Promise<Unhealth
   const tables = new Map<string, TableRows>();
   for (const id of left) {
     const [row = {}] = await sql.query(`SHOW TABLET ${digitsOnly(id)}`);
-    const place = new RowColumns('SHOW TABLET', row);
+    const place = new SqlRowReader('SHOW TABLET', row);
     // An IndexId of -1 means that the tablet's table was dropped in the meantime.
     if (place.text('IndexId') === '-1') continue;
     const [database, table] = [place.text('DbName'), place.text('TableName')];
@@ -57,7 +57,7 @@ export const badReplicasStatement = ({ database, table }: Pick<DataTable, 'datab
 async function readTable(sql: SqlConnection, table: Omit<DataTable, 'materialized'>): Promise<TableRows> {
   const partitions = await sql.query(showPartitionsStatement(table));
   // Ignore "does not exist": StarRocks gives that error for a materialized view too, not only for a dropped table.
-  const bad = await sql.query(badReplicasStatement(table)).catch(noRowsIfGone);
+  const bad = await sql.query(badReplicasStatement(table)).catch(emptyRowsOnNotFoundError);
   return { partitions, bad: new Set(bad.map(row => row['ReplicaId'])) };
 }
 
@@ -80,7 +80,7 @@ async function unhealthyIds(sql: SqlConnection): Promise<Set<string>> {
 
 function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'versions_behind'> {
   const replicas = rows.map(row => {
-    const columns = new RowColumns("SHOW PROC '/dbs/…/partitions/…'", row);
+    const columns = new SqlRowReader("SHOW PROC '/dbs/…/partitions/…'", row);
     return {
       backend: columns.text('BackendId'),
       version: Number(columns.text('Version')),
@@ -99,7 +99,7 @@ function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'v
 }
 
 /** Returns the most common error of the tablets that wait for the tablet scheduler; null if there is none. */
-export async function readCloneError(sql: SqlConnection): Promise<string | null> {
+export async function readTabletCloneError(sql: SqlConnection): Promise<string | null> {
   const rows = await sql.query("SHOW PROC '/cluster_balance/pending_tablets'");
   const messages = rows.map(row => row['ErrMsg']?.trim() ?? '').filter(message => message !== '');
   // Group the messages without their numbers, because the same error names different ids each time.

@@ -4,15 +4,19 @@ import type { SqlConnection } from './client.ts';
 /** The database into which this tool writes test rows, to check that none gets lost. Nothing else uses it. */
 export const WRITE_CHECK_DATABASE = 'starrocks_ha_write_check';
 
-export const WRITE_KINDS = ['inserts', 'loads'] as const;
-export type WriteKind = (typeof WRITE_KINDS)[number];
+export const TEST_WRITE_METHODS = ['inserts', 'loads'] as const;
+export type TestWriteMethod = (typeof TEST_WRITE_METHODS)[number];
 
-export const WRITE_CHECK_TABLES: Readonly<Record<WriteKind, string>> = { inserts: 'acknowledged', loads: 'loaded' };
+export const WRITE_CHECK_TABLES: Readonly<Record<TestWriteMethod, string>> = {
+  inserts: 'acknowledged',
+  loads: 'loaded',
+};
 
 /** Returns `database.table` for this kind of write. Reports name it, so that a person can look for a lost row. */
-export const writeCheckTable = (kind: WriteKind): string => `${WRITE_CHECK_DATABASE}.${WRITE_CHECK_TABLES[kind]}`;
+export const testWriteTableName = (kind: TestWriteMethod): string =>
+  `${WRITE_CHECK_DATABASE}.${WRITE_CHECK_TABLES[kind]}`;
 
-export interface WriteCheckLayout {
+export interface TestTableReplicaAndBeCounts {
   readonly replicas: number;
   /** Number of BEs. A write needs each BE that has a tablet of its table, so the tables get enough tablets for all. */
   readonly backends: number;
@@ -23,7 +27,7 @@ export interface WriteCheckLayout {
  * statements are not steps of a deploy's plan.
  */
 type WriteCheckStatement =
-  | ({ readonly kind: 'createRows' } & WriteCheckLayout)
+  | ({ readonly kind: 'createRows' } & TestTableReplicaAndBeCounts)
   | { readonly kind: 'writeRow'; readonly number: number }
   | { readonly kind: 'dropRows' };
 
@@ -33,20 +37,20 @@ function textsOf(statement: WriteCheckStatement, user: string): string[] {
       const buckets = Math.max(1, Math.ceil(statement.backends / statement.replicas));
       return [
         ...(user === ROOT_USER ? [`CREATE DATABASE IF NOT EXISTS ${WRITE_CHECK_DATABASE}`] : []),
-        ...WRITE_KINDS.map(
+        ...TEST_WRITE_METHODS.map(
           kind =>
-            `CREATE TABLE IF NOT EXISTS ${writeCheckTable(kind)} (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS ${buckets} PROPERTIES ("replication_num" = "${statement.replicas}")`,
+            `CREATE TABLE IF NOT EXISTS ${testWriteTableName(kind)} (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS ${buckets} PROPERTIES ("replication_num" = "${statement.replicas}")`,
         ),
       ];
     }
     case 'writeRow':
-      return [`INSERT INTO ${writeCheckTable('inserts')} VALUES (${statement.number})`];
+      return [`INSERT INTO ${testWriteTableName('inserts')} VALUES (${statement.number})`];
     case 'dropRows':
       // Without FORCE, the tablets would stay for a day, and no BE that has one could be drained. Users other than root
       // drop only the tables, because they would lose their rights with the database.
       return user === ROOT_USER
         ? [`DROP DATABASE IF EXISTS ${WRITE_CHECK_DATABASE} FORCE`]
-        : WRITE_KINDS.map(kind => `DROP TABLE IF EXISTS ${writeCheckTable(kind)} FORCE`);
+        : TEST_WRITE_METHODS.map(kind => `DROP TABLE IF EXISTS ${testWriteTableName(kind)} FORCE`);
   }
 }
 
@@ -71,7 +75,9 @@ export const hasWriteCheckDatabase = async (sql: SqlConnection): Promise<boolean
   (await sql.query(`SHOW DATABASES LIKE '${WRITE_CHECK_DATABASE}'`)).length > 0;
 
 /** Counts how many of the numbers from 1 to `last` the table has. @throws SqlFailure */
-export async function countWrittenRows(sql: SqlConnection, kind: WriteKind, last: number): Promise<number> {
-  const [row] = await sql.query(`SELECT COUNT(DISTINCT id) AS found FROM ${writeCheckTable(kind)} WHERE id <= ${last}`);
+export async function countWrittenRows(sql: SqlConnection, kind: TestWriteMethod, last: number): Promise<number> {
+  const [row] = await sql.query(
+    `SELECT COUNT(DISTINCT id) AS found FROM ${testWriteTableName(kind)} WHERE id <= ${last}`,
+  );
   return Number(row?.['found']);
 }

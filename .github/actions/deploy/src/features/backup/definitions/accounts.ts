@@ -12,7 +12,7 @@ import {
   type UserName,
   userIdentitySql,
 } from './grants.ts';
-import { type DefinitionChange, isSqlRefusal, type Queryable } from './send-changes.ts';
+import { isSqlRefusal, type Queryable, type SqlChange } from './send-changes.ts';
 
 export interface SqlRole {
   readonly name: string;
@@ -140,11 +140,11 @@ function userStatement(user: SqlUser): string {
 const sameUser = (one: UserName) => (other: UserName) => userIdentitySql(one) === userIdentitySql(other);
 
 /** Returns the users of `wanted` that the cluster does not have. */
-export const missingUsers = (wanted: Accounts, present: Accounts): SqlUser[] =>
+export const usersToCreate = (wanted: Accounts, present: Accounts): SqlUser[] =>
   wanted.users.filter(user => !present.users.some(sameUser(user)));
 
 /** Returns the changes that create missing roles and users, without grants. Existing users keep their passwords. */
-export function accountChanges(wanted: Accounts, present: Accounts): DefinitionChange[] {
+export function missingUserAndRoleChanges(wanted: Accounts, present: Accounts): SqlChange[] {
   const roles = wanted.roles.filter(({ name }) => !present.roles.some(role => role.name === name));
   return [
     ...roles.map(({ name, comment }) => ({
@@ -153,7 +153,7 @@ export function accountChanges(wanted: Accounts, present: Accounts): DefinitionC
         `CREATE ROLE IF NOT EXISTS ${sqlName(name)}${comment === '' ? '' : ` COMMENT ${sqlLiteral(comment)}`}`,
       ],
     })),
-    ...missingUsers(wanted, present).map(user => ({
+    ...usersToCreate(wanted, present).map(user => ({
       what: `the user ${userIdentitySql(user)}`,
       statements: [userStatement(user)],
     })),
@@ -169,7 +169,7 @@ const rightStatements = ({ roles, users, grants }: Accounts): string[] => [
 ];
 
 /** Returns the changes that grant missing privileges and roles. The objects of the grants must exist. */
-export function grantChanges(wanted: Accounts, present: Accounts): DefinitionChange[] {
+export function missingGrantChanges(wanted: Accounts, present: Accounts): SqlChange[] {
   const given = new Set(rightStatements(present));
   return rightStatements(wanted)
     .filter(statement => !given.has(statement))
@@ -180,10 +180,7 @@ export function grantChanges(wanted: Accounts, present: Accounts): DefinitionCha
  * Returns the changes that restore users' properties and default roles. A role becomes a default role only if the
  * backup recorded it as one, and existing users also keep their current default roles.
  */
-export function loginSettingChanges(
-  wanted: readonly LoginSettings[],
-  present: readonly LoginSettings[],
-): DefinitionChange[] {
+export function loginSettingChanges(wanted: readonly LoginSettings[], present: readonly LoginSettings[]): SqlChange[] {
   return wanted.flatMap(({ user, defaultRoles, properties }) => {
     const now = present.find(one => sameUser(user)(one.user));
     const roles = new Set([...(now?.defaultRoles ?? []), ...(defaultRoles ?? [])]);

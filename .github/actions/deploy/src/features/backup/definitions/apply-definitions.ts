@@ -5,29 +5,34 @@ import type { ClusterSql } from '../starrocks/cluster-sql.ts';
 import { readExistingTables } from '../starrocks/restore-database.ts';
 import {
   type Accounts,
-  accountChanges,
   defaultRolesStatement,
-  grantChanges,
   loginSettingChanges,
-  missingUsers,
+  missingGrantChanges,
+  missingUserAndRoleChanges,
   NO_ACCOUNTS,
   readAccounts,
   readLoginSettings,
+  usersToCreate,
 } from './accounts.ts';
 import {
   type ClusterDefinitions,
-  readUnrestorableObjects,
-  sqlRefusalCollector,
+  createSqlErrorCollector,
+  listObjectsNeedingManualRestore,
   type UnreadableDefinition,
   unreadableDefinitionText,
 } from './definitions.ts';
 import { userIdentitySql } from './grants.ts';
 import { readResourceGroups, resourceGroupChanges } from './resource-groups.ts';
-import { routineLoadNote } from './routine-loads.ts';
-import { type DefinitionChange, type Queryable, refusedChangeText, sendChangesWithRetry } from './send-changes.ts';
+import { recreateRoutineLoadInstructions } from './routine-loads.ts';
+import {
+  executeSqlChangesWithRetry,
+  type Queryable,
+  rejectedSqlChangeMessage,
+  type SqlChange,
+} from './send-changes.ts';
 import { readTableSettings, tableSettingChanges } from './table-settings.ts';
-import { readVariables, variableChanges } from './variables.ts';
-import { createViewChange, hasHiddenPassword, viewName } from './views.ts';
+import { readGlobalVariableValues, setGlobalVariableChanges } from './variables.ts';
+import { createViewSqlChange, hasHiddenPassword, viewLabelForMessages } from './views.ts';
 
 interface TargetCluster {
   readonly sql: Pick<ClusterSql, 'query' | 'close'>;
@@ -41,7 +46,7 @@ interface TargetCluster {
  * A function that compares one kind of object, such as views, between a backup and the cluster, and returns the SQL
  * changes that the cluster still needs.
  */
-type FindChanges = (wanted: ClusterDefinitions, into: TargetCluster) => Promise<DefinitionChange[]>;
+type FindChanges = (wanted: ClusterDefinitions, into: TargetCluster) => Promise<SqlChange[]>;
 
 /**
  * Reads the cluster's users, roles and grants. Skips the read if there are none to restore, because it needs a
@@ -55,7 +60,8 @@ const presentAccounts = async ({ accounts }: ClusterDefinitions, sql: Queryable)
  * on earlier ones: for example, materialized views need the global time zone variable.
  */
 const KINDS: Readonly<Record<string, FindChanges>> = {
-  'global variables': async ({ variables }, { sql }) => variableChanges(variables, await readVariables(sql)),
+  'global variables': async ({ variables }, { sql }) =>
+    setGlobalVariableChanges(variables, await readGlobalVariableValues(sql)),
   databases: async ({ databases }, { sql }) => {
     const present = await readExistingTables(sql);
     return databases
@@ -63,16 +69,17 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
       .map(name => ({ what: `the database ${name}`, statements: [`CREATE DATABASE IF NOT EXISTS ${sqlName(name)}`] }));
   },
   'replicas and colocation': lackingSettings,
-  'users and roles': async (wanted, { sql }) => accountChanges(wanted.accounts, await presentAccounts(wanted, sql)),
+  'users and roles': async (wanted, { sql }) =>
+    missingUserAndRoleChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'resource groups': async ({ groups }, { sql }) =>
     groups.length === 0 ? [] : resourceGroupChanges(groups, await readResourceGroups(sql)),
   views: async ({ views }, { sql, backends }) => {
     const present = await readExistingTables(sql);
     return views
       .filter(view => !hasHiddenPassword(view) && present.get(view.database)?.includes(view.table) !== true)
-      .map(view => createViewChange(view, backends));
+      .map(view => createViewSqlChange(view, backends));
   },
-  grants: async (wanted, { sql }) => grantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
+  grants: async (wanted, { sql }) => missingGrantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'default roles and properties of users': async (wanted, { sql }) => {
     const names = new Set(wanted.habits.map(({ user }) => userIdentitySql(user)));
     const users = (await presentAccounts(wanted, sql)).users.filter(user => names.has(userIdentitySql(user)));
@@ -80,11 +87,8 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
   },
 };
 
-async function lackingSettings(
-  { tables }: ClusterDefinitions,
-  { sql, backends }: TargetCluster,
-): Promise<DefinitionChange[]> {
-  const changes: DefinitionChange[] = [];
+async function lackingSettings({ tables }: ClusterDefinitions, { sql, backends }: TargetCluster): Promise<SqlChange[]> {
+  const changes: SqlChange[] = [];
   for (const { DbId: id = '', DbName: database = '' } of await sql.query(SHOW_PROC_DBS)) {
     const wanted = new Map(tables.filter(one => one.database === database).map(one => [one.table, one]));
     if (wanted.size === 0) continue;
@@ -110,7 +114,7 @@ export async function applyDefinitions(
 ): Promise<string[]> {
   const { sql } = into;
   const untold: UnreadableDefinition[] = [];
-  const attempt = sqlRefusalCollector(untold);
+  const attempt = createSqlErrorCollector(untold);
   const before = await attempt({ what: 'users' }, wanted.accounts, () => presentAccounts(wanted, sql));
   const undone: string[] = [];
   for (const [kind, lacking] of Object.entries(KINDS)) {
@@ -126,30 +130,30 @@ export async function applyDefinitions(
   ];
 }
 
-async function applyAndVerify(sql: Queryable, lacking: () => Promise<DefinitionChange[]>): Promise<string[]> {
+async function applyAndVerify(sql: Queryable, lacking: () => Promise<SqlChange[]>): Promise<string[]> {
   const changes = await lacking();
   if (changes.length === 0) return [];
-  const refused = await sendChangesWithRetry(sql, changes);
+  const refused = await executeSqlChangesWithRetry(sql, changes);
   const unseen = (await lacking()).filter(({ what }) => !refused.some(one => one.what === what));
   return [
-    ...refused.map(refusedChangeText),
+    ...refused.map(rejectedSqlChangeMessage),
     ...unseen.map(({ what }) => `StarRocks took ${what}, but does not show it.`),
   ];
 }
 
 function passwordNotes(wanted: Accounts, before: Accounts, { isResumed }: TargetCluster): string[] {
   const all = wanted.users.filter(({ login, name }) => login === 'password' && name !== 'root').map(userIdentitySql);
-  const made = missingUsers(wanted, before).map(userIdentitySql);
+  const made = usersToCreate(wanted, before).map(userIdentitySql);
   const earlier = isResumed ? all.filter(user => !made.includes(user)) : [];
   return [
-    ...lockedUserNotes(all.filter(user => made.includes(user))),
+    ...passwordResetNeededNotes(all.filter(user => made.includes(user))),
     ...(earlier.length === 0
       ? []
       : [`Users whom an earlier run has made need new passwords. Check ${earlier.join(', ')}.`]),
   ];
 }
 
-export const lockedUserNotes = (users: readonly string[]): string[] =>
+export const passwordResetNeededNotes = (users: readonly string[]): string[] =>
   users.length === 0 ? [] : [`These users cannot log in before they get new passwords: ${users.join(', ')}.`];
 
 function fewerReplicas({ tables }: ClusterDefinitions, backends: number): string[] {
@@ -161,7 +165,8 @@ function fewerReplicas({ tables }: ClusterDefinitions, backends: number): string
 
 async function manualStepNotes(wanted: ClusterDefinitions, sql: Queryable): Promise<string[]> {
   const { accounts, habits, databases, views, loads, notKept, untold } = wanted;
-  const there = notKept.length === 0 ? [] : await readUnrestorableObjects(sql, databases, sqlRefusalCollector([]));
+  const there =
+    notKept.length === 0 ? [] : await listObjectsNeedingManualRestore(sql, databases, createSqlErrorCollector([]));
   const gone = notKept.filter(({ what }) => !there.some(one => one.what === what));
   const inactive = accounts.users.filter(user =>
     habits.some(one => one.defaultRoles === null && userIdentitySql(one.user) === userIdentitySql(user)),
@@ -173,8 +178,10 @@ async function manualStepNotes(wanted: ClusterDefinitions, sql: Queryable): Prom
         `The backup does not know the default roles of ${userIdentitySql(user)}, so it gave none. To put all in force: ${defaultRolesStatement(user, user.roles)};`,
     ),
     ...accounts.otherRights.map(text => `This right did not come back: ${text}.`),
-    ...views.filter(hasHiddenPassword).map(view => `The backup has no password of ${viewName(view)}. Create it again.`),
+    ...views
+      .filter(hasHiddenPassword)
+      .map(view => `The backup has no password of ${viewLabelForMessages(view)}. Create it again.`),
     ...gone.map(({ what }) => `The backup has only the name of ${what}. Create it again.`),
-    ...loads.map(routineLoadNote),
+    ...loads.map(recreateRoutineLoadInstructions),
   ];
 }

@@ -9,11 +9,11 @@ import type { ClusterSql } from '../starrocks/cluster-sql.ts';
 import { isTestRestoreDatabase } from '../starrocks/proof-database.ts';
 import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
 import { type Grant, isGrantOnTable } from './grants.ts';
-import { groupLimitedToDatabases, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
+import { filterClassifiersByDatabase, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
 import { type RoutineLoad, readRoutineLoads } from './routine-loads.ts';
 import { isSqlRefusal, type Queryable, sqlRefusalReason } from './send-changes.ts';
 import { readTableSettings, showCreateTable, type TableName, type TableSettings } from './table-settings.ts';
-import { changedVariables, readVariables, type Variables } from './variables.ts';
+import { type GlobalVariables, readGlobalVariableValues, readNonDefaultVariables } from './variables.ts';
 import type { ViewDefinition } from './views.ts';
 
 /**
@@ -24,7 +24,7 @@ export interface ClusterDefinitions {
   readonly accounts: Accounts;
   readonly habits: readonly LoginSettings[];
   readonly groups: readonly ResourceGroup[];
-  readonly variables: Variables;
+  readonly variables: GlobalVariables;
   /** The names of the databases, including those without data. */
   readonly databases: readonly string[];
   readonly tables: readonly TableSettings[];
@@ -50,7 +50,7 @@ type Attempt = <T>(about: NameOnlyObject, otherwise: T, read: () => Promise<T>) 
  * Returns a function that runs a read and, if StarRocks refuses it, records the refusal instead of throwing.
  * @param untold the list to which refusals are appended
  */
-export const sqlRefusalCollector =
+export const createSqlErrorCollector =
   (untold: UnreadableDefinition[]): Attempt =>
   (about, otherwise, read) =>
     read().catch(error => {
@@ -67,15 +67,15 @@ export const sqlRefusalCollector =
  */
 export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>): Promise<ClusterDefinitions> {
   const untold: UnreadableDefinition[] = [];
-  const attempt = sqlRefusalCollector(untold);
+  const attempt = createSqlErrorCollector(untold);
   const accounts = await attempt({ what: 'users, roles and grants' }, NO_ACCOUNTS, () => readAccounts(sql));
   const habits = await attempt({ what: 'properties of users' }, [], () => readLoginSettings(sql, accounts.users));
   const groups = await attempt({ what: 'resource groups' }, [], () => readResourceGroups(sql));
   const variables = await attempt({ what: 'global variables' }, {}, async () =>
-    changedVariables(sql, await readVariables(sql)),
+    readNonDefaultVariables(sql, await readGlobalVariableValues(sql)),
   );
   const { databases, tables, views } = await readObjects(sql, attempt);
-  const notKept = await readUnrestorableObjects(sql, databases, attempt);
+  const notKept = await listObjectsNeedingManualRestore(sql, databases, attempt);
   // Read routine loads last, so that their Kafka offsets are recorded as shortly as possible before the data is copied.
   const loads: RoutineLoad[] = [];
   for (const database of databases)
@@ -116,7 +116,7 @@ async function readObjects(
   return { databases, tables, views: [...views].toSorted(([a], [b]) => a - b).map(([, view]) => view) };
 }
 
-export async function readUnrestorableObjects(
+export async function listObjectsNeedingManualRestore(
   sql: Queryable,
   databases: readonly string[],
   attempt: Attempt,
@@ -183,7 +183,7 @@ export function definitionsOfCluster(
   return {
     ...all,
     accounts: { ...all.accounts, grants: all.accounts.grants.filter(({ on }) => isIn(on)) },
-    groups: all.groups.map(group => groupLimitedToDatabases(group, isWanted)),
+    groups: all.groups.map(group => filterClassifiersByDatabase(group, isWanted)),
     databases: all.databases.filter(isWanted),
     tables: all.tables.filter(isIn),
     views: all.views.filter(isIn),

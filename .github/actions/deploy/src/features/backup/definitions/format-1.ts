@@ -1,7 +1,7 @@
 import { splitStatements } from '../../../remote/starrocks/split-statements.ts';
 import { LOCKED_PASSWORD_HASH } from './accounts.ts';
-import { lockedUserNotes } from './apply-definitions.ts';
-import { type DefinitionChange, type Queryable, refusedChangeText, sendChanges } from './send-changes.ts';
+import { passwordResetNeededNotes } from './apply-definitions.ts';
+import { executeSqlChanges, type Queryable, rejectedSqlChangeMessage, type SqlChange } from './send-changes.ts';
 
 /**
  * Splits the SQL script of an old backup (manifest format 1) into statements. Such a backup stores its users, grants
@@ -23,7 +23,7 @@ const isLoad = (statement: string): boolean => /^CREATE ROUTINE LOAD /.test(stat
 const isAboutRoot = (statement: string): boolean =>
   /^(CREATE USER IF NOT EXISTS|GRANT 'root' TO|SET DEFAULT ROLE ALL TO) 'root'@'%'/.test(statement);
 
-const isGrant = ({ what }: DefinitionChange): boolean => /^GRANT /.test(what);
+const isGrant = ({ what }: SqlChange): boolean => /^GRANT /.test(what);
 
 const named = (statements: readonly string[], form: RegExp): string[] =>
   statements.flatMap(statement => form.exec(statement)?.[1] ?? []);
@@ -33,20 +33,20 @@ const named = (statements: readonly string[], form: RegExp): string[] =>
  * and leaves existing objects as they are.
  * @returns a sentence about each object that still differs from the backup
  */
-export async function sendLegacyBackupStatements(sql: Queryable, text: string): Promise<string[]> {
+export async function replayLegacyBackupSql(sql: Queryable, text: string): Promise<string[]> {
   const all = statementsIn(text).filter(statement => !isAboutRoot(statement));
   const before = new Set((await sql.query('SHOW ALL AUTHENTICATION')).map(({ UserIdentity: user }) => user));
   const changes = all.filter(one => !isLoad(one)).map(one => ({ what: firstLine(one), statements: [one] }));
-  const first = await sendChanges(sql, changes);
+  const first = await executeSqlChanges(sql, changes);
   // Send refused grants a second time: the saved SQL lists grants before the objects that they refer to.
-  const refused = [...first.filter(one => !isGrant(one)), ...(await sendChanges(sql, first.filter(isGrant)))];
+  const refused = [...first.filter(one => !isGrant(one)), ...(await executeSqlChanges(sql, first.filter(isGrant)))];
   const sent = all.filter(one => !refused.some(({ statements }) => statements.includes(one)));
   const withPassword = sent.filter(one => one.endsWith(` AS '${LOCKED_PASSWORD_HASH}'`));
   const locked = named(withPassword, /^CREATE USER IF NOT EXISTS (.+) IDENTIFIED WITH /s);
   const active = named(sent, /^SET DEFAULT ROLE ALL TO (.+)$/).filter(user => !before.has(user));
   return [
-    ...refused.map(refusedChangeText),
-    ...lockedUserNotes(locked.filter(user => !before.has(user))),
+    ...refused.map(rejectedSqlChangeMessage),
+    ...passwordResetNeededNotes(locked.filter(user => !before.has(user))),
     ...(active.length === 0 ? [] : [`${ALL_ROLES} ${active.join(', ')}. SET DEFAULT ROLE chooses fewer.`]),
     ...named(all, /^CREATE ROUTINE LOAD (\S+)/).map(
       name => `The routine load ${name} did not come back: this backup does not know its offsets. Create it again.`,
@@ -61,7 +61,7 @@ const ALL_ROLES = 'This backup does not know default roles, so all their roles a
  * of each.
  * @param table null for the whole database
  */
-export function legacyBackupStatementsAbout(text: string, database: string, table: string | null): string[] {
+export function findLegacyBackupStatements(text: string, database: string, table: string | null): string[] {
   let used = '';
   const isAbout = (statement: string): boolean => {
     used = /^USE `(.*)`$/.exec(statement)?.[1] ?? used;

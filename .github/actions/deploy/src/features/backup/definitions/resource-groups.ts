@@ -1,15 +1,15 @@
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
-import type { DefinitionChange, Queryable } from './send-changes.ts';
+import type { Queryable, SqlChange } from './send-changes.ts';
 
 /** A rule that assigns queries to a resource group. `db` and `query_type` may have several values. */
-export type Classifier = Readonly<Record<string, readonly string[]>>;
+export type ResourceGroupClassifier = Readonly<Record<string, readonly string[]>>;
 
 export interface ResourceGroup {
   readonly name: string;
   /** The properties that are set, in the form that CREATE RESOURCE GROUP takes. */
   readonly properties: Readonly<Record<string, string>>;
-  readonly classifiers: readonly Classifier[];
+  readonly classifiers: readonly ResourceGroupClassifier[];
 }
 
 /** Reads all resource groups. Only the VERBOSE listing shows the CPU share, which CREATE RESOURCE GROUP requires. */
@@ -41,7 +41,7 @@ const rounded = (value: string): string =>
   value.replace(/^[\d.]+(?=%$)/, number => String(Number(Number(number).toFixed(6))));
 
 /** Parses a classifier, such as `(id=1, weight=1.0, user=ann, query_type in (INSERT, SELECT), db='a,b')`. */
-function readClassifier(text: string): Classifier {
+function readClassifier(text: string): ResourceGroupClassifier {
   const rules = text
     .slice(1, -1)
     .split(/, (?=\w+(?:=| in \())/)
@@ -60,11 +60,11 @@ function readClassifier(text: string): Classifier {
 /**
  * Whether a classifier can match any query. The classifiers of StarRocks' built-in groups have no rule and match none.
  */
-const canMatch = (classifier: Classifier): boolean =>
+const canMatch = (classifier: ResourceGroupClassifier): boolean =>
   Object.keys(classifier).length > 0 && classifier['db']?.length !== 0;
 
 /** Returns the resource group with its classifiers reduced to the wanted databases. */
-export const groupLimitedToDatabases = (
+export const filterClassifiersByDatabase = (
   group: ResourceGroup,
   isWanted: (database: string) => boolean,
 ): ResourceGroup => ({
@@ -74,7 +74,7 @@ export const groupLimitedToDatabases = (
     .filter(canMatch),
 });
 
-function classifierText(classifier: Classifier): string {
+function classifierText(classifier: ResourceGroupClassifier): string {
   const rules = Object.entries(classifier).map(([key, values]) =>
     key === 'query_type'
       ? `${sqlName(key)} IN (${values.map(value => sqlLiteral(value)).join(', ')})`
@@ -84,10 +84,7 @@ function classifierText(classifier: Classifier): string {
 }
 
 /** Returns the changes that create missing groups and update existing ones. The databases must exist. */
-export function resourceGroupChanges(
-  wanted: readonly ResourceGroup[],
-  present: readonly ResourceGroup[],
-): DefinitionChange[] {
+export function resourceGroupChanges(wanted: readonly ResourceGroup[], present: readonly ResourceGroup[]): SqlChange[] {
   return wanted.flatMap(group => {
     const now = present.find(({ name }) => name === group.name);
     // Skip a missing group if only its classifiers are to be restored: it cannot be created without properties.

@@ -67,7 +67,7 @@ const nextOffset = (last: string): string =>
   last === 'OFFSET_ZERO' ? '0' : /^\d+$/.test(last) ? String(BigInt(last) + 1n) : last;
 
 /** Returns a note that tells the user how to recreate a routine load at the Kafka offsets that the backup recorded. */
-export function routineLoadNote({ database, table, name, state, progress, job }: RoutineLoad): string {
+export function recreateRoutineLoadInstructions({ database, table, name, state, progress, job }: RoutineLoad): string {
   const stopped = `The routine load ${database}.${name} did not come back${state === 'PAUSED' ? '; it was paused' : ''}.`;
   if (job === null) return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;
   const offsets = Object.keys(progress).length > 0 && {

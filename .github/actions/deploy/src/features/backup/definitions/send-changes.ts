@@ -1,23 +1,23 @@
-import { isTransientFault, SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sql-failure.ts';
+import { bareStarRocksErrorText, isTransientFault, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { ClusterSql } from '../starrocks/cluster-sql.ts';
 
 export type Queryable = Pick<ClusterSql, 'query'>;
 
 /** The SQL statements that restore one user, grant, view or setting. They are safe to send twice. */
-export interface DefinitionChange {
+export interface SqlChange {
   /** The name in messages, such as `the view sales.by_day`. */
   readonly what: string;
   readonly statements: readonly string[];
 }
 
-export interface RefusedChange extends DefinitionChange {
+export interface RejectedSqlChange extends SqlChange {
   /** StarRocks' error message, as a clause to embed in a sentence. */
   readonly why: string;
 }
 
 /** Sends the changes in order, and returns those that StarRocks refused. A refusal does not stop the others. */
-export async function sendChanges(sql: Queryable, changes: readonly DefinitionChange[]): Promise<RefusedChange[]> {
-  const refused: RefusedChange[] = [];
+export async function executeSqlChanges(sql: Queryable, changes: readonly SqlChange[]): Promise<RejectedSqlChange[]> {
+  const refused: RejectedSqlChange[] = [];
   for (const change of changes) {
     try {
       for (const statement of change.statements) await sql.query(statement);
@@ -30,12 +30,12 @@ export async function sendChanges(sql: Queryable, changes: readonly DefinitionCh
 }
 
 /** Retries refused changes as long as some succeed: a view may read another view that is created after it. */
-export async function sendChangesWithRetry(
+export async function executeSqlChangesWithRetry(
   sql: Queryable,
-  changes: readonly DefinitionChange[],
-): Promise<RefusedChange[]> {
-  const refused = await sendChanges(sql, changes);
-  return refused.length === 0 || refused.length === changes.length ? refused : sendChangesWithRetry(sql, refused);
+  changes: readonly SqlChange[],
+): Promise<RejectedSqlChange[]> {
+  const refused = await executeSqlChanges(sql, changes);
+  return refused.length === 0 || refused.length === changes.length ? refused : executeSqlChangesWithRetry(sql, refused);
 }
 
 /**
@@ -46,6 +46,7 @@ export const isSqlRefusal = (error: unknown): error is SqlFailure =>
   error instanceof SqlFailure && !isTransientFault(error.fault);
 
 export const sqlRefusalReason = ({ message }: SqlFailure): string =>
-  starrocksMessageClause(message).replace(/^Getting analyzing error.*?Detail message: /s, '');
+  bareStarRocksErrorText(message).replace(/^Getting analyzing error.*?Detail message: /s, '');
 
-export const refusedChangeText = ({ what, why }: RefusedChange): string => `StarRocks refused ${what}: ${why}.`;
+export const rejectedSqlChangeMessage = ({ what, why }: RejectedSqlChange): string =>
+  `StarRocks refused ${what}: ${why}.`;

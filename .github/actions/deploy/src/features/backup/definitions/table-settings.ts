@@ -1,6 +1,6 @@
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { type DataTable, highestReplicaCountOf, showPartitionsStatement } from '../../../remote/starrocks/replicas.ts';
-import type { DefinitionChange, Queryable } from './send-changes.ts';
+import type { Queryable, SqlChange } from './send-changes.ts';
 
 export interface TableName {
   readonly database: string;
@@ -72,7 +72,7 @@ const setStatement = ({ database, table }: TableName, properties: Properties): s
  * Returns the ALTER TABLE changes that stop StarRocks from deleting a table's old partitions. Each property gets its
  * own statement, because StarRocks accepts only one of them at a time.
  */
-export const suspendExpiryChanges = (table: TableName, expiry: PartitionExpiry): DefinitionChange[] =>
+export const disablePartitionExpiryChanges = (table: TableName, expiry: PartitionExpiry): SqlChange[] =>
   Object.keys(expiry).map(key => ({
     what: `to switch off ${key} of ${table.database}.${table.table}, so it may soon delete old partitions`,
     statements: [setStatement(table, { [key]: EXPIRY_OFF[key] ?? '' })],
@@ -82,7 +82,7 @@ export const suspendExpiryChanges = (table: TableName, expiry: PartitionExpiry):
  * Returns notes that tell the user that a table's old partitions are no longer deleted automatically. There is one note
  * for each property that was switched off, with the statement that switches it on again.
  */
-export const suspendedExpiryNotes = (table: TableName, expiry: PartitionExpiry): string[] =>
+export const reenablePartitionExpiryHints = (table: TableName, expiry: PartitionExpiry): string[] =>
   Object.entries(expiry).map(([key, value]) => {
     const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will fail in time' : '';
     const start = setStatement(table, { [key]: value });
@@ -96,10 +96,10 @@ export const suspendedExpiryNotes = (table: TableName, expiry: PartitionExpiry):
 export function tableSettingChanges(
   wanted: TableSettings,
   now: Pick<TableSettings, 'replicas' | 'colocation'>,
-): DefinitionChange[] {
+): SqlChange[] {
   const { database, table, replicas, colocation } = wanted;
   const number = String(replicas);
-  const changes: DefinitionChange[] = [];
+  const changes: SqlChange[] = [];
   if (now.replicas !== replicas) {
     const partitions = `ALTER TABLE ${sqlName(database, table)} MODIFY PARTITION (*) SET (${propertyList({ replication_num: number })})`;
     changes.push({

@@ -4,12 +4,12 @@ import {
   SHOW_VERBOSE_VARIABLES,
   setGlobalStatement,
 } from '../../../remote/starrocks/global-variables.ts';
-import type { DefinitionChange, Queryable } from './send-changes.ts';
+import type { Queryable, SqlChange } from './send-changes.ts';
 
 /** Global variables by name. */
-export type Variables = Readonly<Record<string, string>>;
+export type GlobalVariables = Readonly<Record<string, string>>;
 
-export async function readVariables(sql: Queryable): Promise<Variables> {
+export async function readGlobalVariableValues(sql: Queryable): Promise<GlobalVariables> {
   const rows = await sql.query(SHOW_GLOBAL_VARIABLES);
   return Object.fromEntries(rows.map(({ Variable_name: name = '', Value: value = '' }) => [name, value]));
 }
@@ -18,7 +18,7 @@ export async function readVariables(sql: Queryable): Promise<Variables> {
  * Returns the global variables that differ from their defaults. A backup saves only these, so that after a restore all
  * others have the defaults of the StarRocks release that runs then.
  */
-export async function changedVariables(sql: Queryable, all: Variables): Promise<Variables> {
+export async function readNonDefaultVariables(sql: Queryable, all: GlobalVariables): Promise<GlobalVariables> {
   const changed = (await sql.query(SHOW_VERBOSE_VARIABLES)).flatMap(row => {
     const { Variable_name: name = '' } = row;
     const value = all[name];
@@ -27,7 +27,7 @@ export async function changedVariables(sql: Queryable, all: Variables): Promise<
   return Object.fromEntries(changed);
 }
 
-export const variableChanges = (wanted: Variables, present: Variables): DefinitionChange[] =>
+export const setGlobalVariableChanges = (wanted: GlobalVariables, present: GlobalVariables): SqlChange[] =>
   Object.entries(wanted)
     .filter(([name, value]) => present[name] !== value)
     .map(([name, value]) => ({

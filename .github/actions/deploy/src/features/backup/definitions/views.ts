@@ -1,5 +1,5 @@
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
-import type { DefinitionChange } from './send-changes.ts';
+import type { SqlChange } from './send-changes.ts';
 import type { TableName } from './table-settings.ts';
 
 /** A view, a materialized view or an external table. A backup saves only its CREATE statement, and no data. */
@@ -15,7 +15,7 @@ export interface ViewDefinition extends TableName {
 
 const isExternal = ({ type }: ViewDefinition): boolean => !type.endsWith('VIEW');
 
-export const viewName = (view: ViewDefinition): string =>
+export const viewLabelForMessages = (view: ViewDefinition): string =>
   `the ${isExternal(view) ? 'external table' : view.type.toLowerCase().replace('_', ' ')} ${view.database}.${view.table}`;
 
 /** Whether StarRocks has hidden a password in the CREATE statement, by showing it as empty or as asterisks. */
@@ -26,9 +26,9 @@ export const hasHiddenPassword = (view: ViewDefinition): boolean =>
  * Returns the change that creates a view.
  * @param backends how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more
  */
-export function createViewChange(view: ViewDefinition, backends: number): DefinitionChange {
+export function createViewSqlChange(view: ViewDefinition, backends: number): SqlChange {
   const text = view.text
     .replace(/;\s*$/, '')
     .replace(/(?<=^"replication_num" = ")\d+/m, replicas => String(Math.min(Number(replicas), backends)));
-  return { what: viewName(view), statements: [`USE ${sqlName(view.database)}`, text] };
+  return { what: viewLabelForMessages(view), statements: [`USE ${sqlName(view.database)}`, text] };
 }

@@ -2,7 +2,7 @@ import { Semaphore } from '../../../base/semaphore.ts';
 import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
 import { BucketClient, type BucketClientOptions } from './bucket-client.ts';
 import {
-  BACKUP_OBJECTS,
+  BACKUP_FILE_NAMES,
   type Backup,
   type BackupDamage,
   type BackupManifest,
@@ -126,16 +126,18 @@ export class BackupBucket {
     const written = folders.filter(isWritten).toReversed();
     const read = async (folder: string): Promise<Backup | null> => {
       const { manifest, fault } = await this.manifestOf(folder);
-      const mark = has(folder, BACKUP_OBJECTS.damaged) ? await this.find(`${folder}/${BACKUP_OBJECTS.damaged}`) : null;
+      const mark = has(folder, BACKUP_FILE_NAMES.damaged)
+        ? await this.find(`${folder}/${BACKUP_FILE_NAMES.damaged}`)
+        : null;
       const damaged = mark !== null ? readDamage(mark) : fault !== null && ({ why: fault, by: 'manifest' } as const);
-      return manifest && { ...manifest, proven: has(folder, BACKUP_OBJECTS.proof), ...(damaged && { damaged }) };
+      return manifest && { ...manifest, proven: has(folder, BACKUP_FILE_NAMES.proof), ...(damaged && { damaged }) };
     };
     const found = await Promise.all(written.map(folder => gate.run(() => read(folder))));
     return {
       // Skip a folder whose manifest has another name: somebody has copied it by hand, and it is no separate backup.
       backups: found.flatMap((one, at) => (one !== null && one.name === written[at] ? one : [])),
       unreadable: written.filter((folder, at) => found[at]?.name !== folder || isManifestLost(found[at])),
-      unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, BACKUP_OBJECTS.deleted)),
+      unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, BACKUP_FILE_NAMES.deleted)),
     };
   }
 
@@ -146,10 +148,10 @@ export class BackupBucket {
   async manifestOf(name: string): Promise<{ readonly manifest: BackupManifest | null; readonly fault: string | null }> {
     // Read the manifest before its copy. The copy is written last and deleted first, so a run that writes or deletes
     // the backup at this moment never makes the manifest look lost.
-    const text = await this.find(`${name}/${BACKUP_OBJECTS.manifest}`);
-    const copy = await this.find(`${name}/${BACKUP_OBJECTS.copy}`);
+    const text = await this.find(`${name}/${BACKUP_FILE_NAMES.manifest}`);
+    const copy = await this.find(`${name}/${BACKUP_FILE_NAMES.copy}`);
     const saved = parseBackupManifest(copy ?? '');
-    const fault = `${BACKUP_OBJECTS.manifest} ${text === null ? 'is missing' : 'has changed'}`;
+    const fault = `${BACKUP_FILE_NAMES.manifest} ${text === null ? 'is missing' : 'has changed'}`;
     if (saved !== null && text !== copy) return { manifest: saved, fault };
     const manifest = parseBackupManifest(text ?? '');
     if (manifest !== null || isManifestFromNewerRelease(text ?? copy ?? '')) return { manifest, fault: null };
@@ -164,9 +166,9 @@ export class BackupBucket {
   /** Writes a backup's manifest, its second copy and the `done` marker. From then on the backup counts as existing. */
   async writeManifest(manifest: BackupManifest): Promise<void> {
     const text = `${JSON.stringify(manifest, null, 1)}\n`;
-    for (const object of [BACKUP_OBJECTS.manifest, BACKUP_OBJECTS.copy])
+    for (const object of [BACKUP_FILE_NAMES.manifest, BACKUP_FILE_NAMES.copy])
       await this.write(`${manifest.name}/${object}`, text);
-    await this.write(`${manifest.name}/${BACKUP_OBJECTS.done}`, '\n');
+    await this.write(`${manifest.name}/${BACKUP_FILE_NAMES.done}`, '\n');
   }
 
   /**
@@ -174,17 +176,18 @@ export class BackupBucket {
    * `deleteRetired` deletes the data later.
    */
   async retire(backup: BackupManifest): Promise<void> {
-    await this.write(`${backup.name}/${BACKUP_OBJECTS.deleted}`, JSON.stringify(backup));
-    for (const object of [BACKUP_OBJECTS.copy, BACKUP_OBJECTS.manifest]) await this.remove(`${backup.name}/${object}`);
+    await this.write(`${backup.name}/${BACKUP_FILE_NAMES.deleted}`, JSON.stringify(backup));
+    for (const object of [BACKUP_FILE_NAMES.copy, BACKUP_FILE_NAMES.manifest])
+      await this.remove(`${backup.name}/${object}`);
   }
 
   /** Deletes the data of all backups that `retire` has marked for deletion, in this run or in an interrupted one. */
   async deleteRetired(): Promise<void> {
     const all = await this.names('');
     const needed = new Set((await this.backups()).flatMap(snapshotNamesOf));
-    for (const note of all.filter(name => name.endsWith(`/${BACKUP_OBJECTS.deleted}`))) {
-      const folder = note.slice(0, -BACKUP_OBJECTS.deleted.length);
-      if (all.includes(`${folder}${BACKUP_OBJECTS.manifest}`)) continue;
+    for (const note of all.filter(name => name.endsWith(`/${BACKUP_FILE_NAMES.deleted}`))) {
+      const folder = note.slice(0, -BACKUP_FILE_NAMES.deleted.length);
+      if (all.includes(`${folder}${BACKUP_FILE_NAMES.manifest}`)) continue;
       const retired = parseBackupManifest((await this.find(note)) ?? '');
       for (const snapshot of retired === null ? [] : snapshotNamesOf(retired))
         if (!needed.has(snapshot)) await this.deleteSnapshot(snapshot);
@@ -207,8 +210,9 @@ export class BackupBucket {
 
 /** Whether a folder with these objects holds a backup, even one that has lost its manifest. */
 const hasBackup = (has: (object: string) => boolean): boolean =>
-  has(BACKUP_OBJECTS.manifest) ||
-  (!has(BACKUP_OBJECTS.deleted) && [BACKUP_OBJECTS.copy, BACKUP_OBJECTS.done, BACKUP_OBJECTS.proof].some(has));
+  has(BACKUP_FILE_NAMES.manifest) ||
+  (!has(BACKUP_FILE_NAMES.deleted) &&
+    [BACKUP_FILE_NAMES.copy, BACKUP_FILE_NAMES.done, BACKUP_FILE_NAMES.proof].some(has));
 
 /** Parses the object that marks a backup as damaged. The backup counts as damaged even if the text is unreadable. */
 function readDamage(text: string): BackupDamage {
@@ -218,5 +222,5 @@ function readDamage(text: string): BackupDamage {
   } catch {
     // The text cannot be parsed, so return a generic reason below.
   }
-  return { why: `it has a ${BACKUP_OBJECTS.damaged}`, by: 'restore' };
+  return { why: `it has a ${BACKUP_FILE_NAMES.damaged}`, by: 'restore' };
 }

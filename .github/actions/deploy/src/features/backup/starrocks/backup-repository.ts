@@ -24,7 +24,7 @@ export function repositoryProperties(settings: VolumeSettings, isByPath: boolean
 }
 
 /** @throws DeployError if an FE of this release would write the bucket's keys into its logs */
-export function checkKeysStayOutOfLogs(release: string, settings: VolumeSettings): void {
+export function refuseIfReleaseLogsBucketKeys(release: string, settings: VolumeSettings): void {
   const version = releaseWithoutBuild(release);
   const first = FIRST_RELEASES_MASKING_BUCKET_KEYS.find(one => seriesOf(one) === seriesOf(version));
   const newest = FIRST_RELEASES_MASKING_BUCKET_KEYS.at(-1) ?? version;

@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../../base/error.ts';
 import type { MachineRoute } from '../../../remote/starrocks/cluster-state.ts';
 import {
-  BucketLogin,
+  AssumeRoleDeniedError,
+  BucketCredentialsProvider,
   bucketUrls,
   isTransientResponse,
   objectUrlPath,
   parseS3Location,
-  RoleRefusedError,
   SHORT_RETRY_PAUSES_MS,
   type StorageResponse,
   type StorageService,
@@ -47,7 +47,7 @@ const DELETED_AT_ONCE = 1000;
 export class BucketClient {
   readonly #settings: VolumeSettings;
   readonly #options: BucketClientOptions;
-  readonly #login: BucketLogin;
+  readonly #login: BucketCredentialsProvider;
   /** The key prefix of the configured location, with a trailing slash; '' for the root of the bucket. */
   readonly #base: string;
   /** The base URL at which the bucket has answered; null before the first successful request. */
@@ -56,7 +56,7 @@ export class BucketClient {
   constructor(settings: VolumeSettings, options: BucketClientOptions) {
     this.#settings = settings;
     this.#options = options;
-    this.#login = new BucketLogin(settings);
+    this.#login = new BucketCredentialsProvider(settings);
     const { folder } = parseS3Location(settings.location);
     this.#base = folder === '' ? '' : `${folder}/`;
   }
@@ -158,7 +158,7 @@ export class BucketClient {
     const hasAnswered = this.#address !== null;
     for (const ms of hasAnswered ? pausesMs : SHORT_RETRY_PAUSES_MS) {
       const answer = await this.#askMachines(request).catch(error => {
-        if (hasAnswered && error instanceof DeployError && !(error instanceof RoleRefusedError)) return null;
+        if (hasAnswered && error instanceof DeployError && !(error instanceof AssumeRoleDeniedError)) return null;
         throw error;
       });
       if (answer !== null && !isTransientResponse(answer)) return answer;
@@ -178,7 +178,7 @@ export class BucketClient {
         const answer = await withStorageService(ask, this.#settings, { key: 'backup', timeoutMs }, send);
         if (answer !== null) return answer;
       } catch (error) {
-        if (!(error instanceof DeployError) || error instanceof RoleRefusedError) throw error;
+        if (!(error instanceof DeployError) || error instanceof AssumeRoleDeniedError) throw error;
         last = error;
       }
     }

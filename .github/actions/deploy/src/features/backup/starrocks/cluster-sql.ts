@@ -2,7 +2,7 @@ import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import type { SqlConnection } from '../../../remote/starrocks/client.ts';
 import { type FeQueryOptions, type MachineRoute, sqlAccessToFe } from '../../../remote/starrocks/cluster-state.ts';
 import { isPasswordError, logInToFe } from '../../../remote/starrocks/login.ts';
-import { connectToAny, type RetryPolicy } from '../../../remote/starrocks/retry.ts';
+import { connectToFirstReachable, type RetryPolicy } from '../../../remote/starrocks/retry.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { isTransientFailure, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { SqlSession } from '../../../remote/starrocks/sql-session.ts';
@@ -84,7 +84,7 @@ export class ClusterSql {
   #logInToAny(): Promise<SqlConnection> {
     const leads = ({ address }: MachineRoute): number => Number(address === this.#leader);
     const leaderFirst = this.#options.frontends().toSorted((a, b) => leads(b) - leads(a));
-    return connectToAny(leaderFirst, fe => this.#logIn(fe), { isFinal: isPasswordError });
+    return connectToFirstReachable(leaderFirst, fe => this.#logIn(fe), { isFinal: isPasswordError });
   }
 
   /**

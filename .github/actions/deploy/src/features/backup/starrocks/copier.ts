@@ -2,11 +2,11 @@ import { plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
 import {
-  BACKUP_INTERRUPTED,
-  BUCKET_HINT,
-  type CopyContext,
+  BACKUP_INTERRUPTED_PROBLEM,
+  BUCKET_ACCESS_HINT,
   DatabaseCopy,
-  type FinishedCopy,
+  type DatabaseCopyContext,
+  type FinishedDatabaseCopy,
   waitForNextPoll,
 } from './copy-database.ts';
 import { readPartitions } from './partitions.ts';
@@ -21,12 +21,12 @@ import type { BackupProgressRecord } from './unfinished-backup.ts';
 export class BackupCopier {
   readonly #copies: readonly DatabaseCopy[];
   readonly #note: BackupProgressRecord;
-  readonly #to: CopyContext;
+  readonly #to: DatabaseCopyContext;
   readonly #meter: UploadMeter;
   #sign = '';
   #since = performance.now();
 
-  constructor(databases: readonly Database[], note: BackupProgressRecord, to: CopyContext) {
+  constructor(databases: readonly Database[], note: BackupProgressRecord, to: DatabaseCopyContext) {
     this.#copies = databases.map(one => new DatabaseCopy(one, note.snapshots.get(one.name) ?? null, to));
     this.#note = note;
     this.#to = to;
@@ -37,7 +37,7 @@ export class BackupCopier {
    * Waits for one database, and keeps the other copies going meanwhile.
    * @throws DeployError E_BACKUP if only this database cannot be copied; any other code means that none can
    */
-  async waitForCopy({ name }: Database): Promise<FinishedCopy> {
+  async waitForCopy({ name }: Database): Promise<FinishedDatabaseCopy> {
     const copy = this.#copies.find(({ database }) => database.name === name);
     for (;;) {
       const end = copy?.end ?? null;
@@ -61,7 +61,7 @@ export class BackupCopier {
 
   async #advance(): Promise<void> {
     const { pace, signal, doing } = this.#to;
-    if (this.#sign !== '') await waitForNextPoll(pace, signal, BACKUP_INTERRUPTED);
+    if (this.#sign !== '') await waitForNextPoll(pace, signal, BACKUP_INTERRUPTED_PROBLEM);
     const open = this.#open;
     for (const copy of open) await copy.readJobRow();
     const unchangedMs = performance.now() - this.#since;
@@ -81,7 +81,7 @@ export class BackupCopier {
     await underLock(async () => {
       await this.#note.checkOwner();
       for (const copy of due) {
-        if (signal.aborted) throw new DeployError(BACKUP_INTERRUPTED);
+        if (signal.aborted) throw new DeployError(BACKUP_INTERRUPTED_PROBLEM);
         doing(`beginning with ${copy.database.name}`);
         await copy.begin();
         await this.#save();
@@ -112,7 +112,7 @@ const refusedUpload = (why: string): DeployError =>
     code: 'E_STORAGE',
     step: 'backup',
     message: `StarRocks cannot write to the bucket: ${why}.`,
-    hint: BUCKET_HINT,
+    hint: BUCKET_ACCESS_HINT,
   });
 
 /** One measurement of an upload: how many bytes of the backup were in the bucket at one moment. */
@@ -135,7 +135,7 @@ const WINDOW = 20;
  * Measures upload progress in bytes by listing the bucket, because StarRocks reports only how many tablets are left.
  */
 class UploadMeter {
-  readonly #to: CopyContext;
+  readonly #to: DatabaseCopyContext;
   /** By snapshot: its expected size, its size in the bucket, and whether it was finished when it was listed. */
   readonly #sizes = new Map<string, { readonly expected: number; readonly bytes: number; readonly isAll: boolean }>();
   #readings: readonly UploadMeasurement[] = [];
@@ -143,7 +143,7 @@ class UploadMeter {
   #last = performance.now();
   #tookMs = 0;
 
-  constructor(to: CopyContext) {
+  constructor(to: DatabaseCopyContext) {
     this.#to = to;
   }
 

@@ -4,49 +4,49 @@ import { roughDuration } from '../../../planner/verify/time-span.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
-import { SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sql-failure.ts';
+import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import type { CopiedDatabase, MissingData } from './manifest.ts';
+import type { CopiedDatabase, OmittedTableOrDatabase } from './manifest.ts';
 import { countPartitionRows, type RowCounts, stillValidRowCounts } from './row-counts.ts';
 import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from './snapshot-info.ts';
 import {
   beginSnapshot,
   type Database,
+  databaseBackupFailedError,
   type ExcludedTables,
   jobProgress,
+  LEADER_LACKS_UTF_8_MESSAGE,
   lastBackupJob,
-  NON_UTF_8_LEADER_REASON,
-  notCopiedError,
   progressFingerprint,
   type StartedSnapshot,
   snapshotStartTime,
 } from './snapshot-job.ts';
 
-export interface JobContext {
+export interface BackupOrRestoreJobContext {
   readonly sql: ClusterSql;
   readonly repository: string;
   /** Runs `work` under the cluster's lock, so that no deploy runs meanwhile. */
   readonly underLock: <T>(work: () => Promise<T>) => Promise<T>;
   readonly doing: (what: string) => void;
   readonly signal: AbortSignal;
-  readonly pace: JobPolling;
+  readonly pace: JobPollingSettings;
 }
 
-export interface CopyContext extends JobContext {
+export interface DatabaseCopyContext extends BackupOrRestoreJobContext {
   readonly bucket: BackupBucket;
 }
 
-export interface JobPolling {
+export interface JobPollingSettings {
   readonly pollMs: number;
   /** How long a job may show an error and no progress before it counts as failed. */
   readonly stillMs: number;
 }
 
-export interface FinishedCopy extends CopiedDatabase {
+export interface FinishedDatabaseCopy extends CopiedDatabase {
   /** The row counts of the partitions that were counted at the version that the snapshot holds. */
   readonly rows: RowCounts;
-  readonly missing: readonly MissingData[];
+  readonly missing: readonly OmittedTableOrDatabase[];
   /** True if an earlier, interrupted run started this snapshot. */
   readonly resumed: boolean;
 }
@@ -74,20 +74,20 @@ export class DatabaseCopy {
   /** The snapshot that was started for this database; null before it starts and between attempts. */
   begun: StartedSnapshot | null;
   /** The result; null until the copy has ended. */
-  end: FinishedCopy | Failure | null = null;
+  end: FinishedDatabaseCopy | Failure | null = null;
   /** The current activity, for the progress display. */
   doing = 'beginning';
   /** The error of a BE's subtask of the backup job, while StarRocks retries that subtask; otherwise null. */
   error: string | null = null;
   /** Whether the database needs a snapshot and no other job blocks it. */
   isDue = false;
-  readonly #to: CopyContext;
+  readonly #to: DatabaseCopyContext;
   #row: SqlRow | undefined;
   #tries = 0;
   #without: ExcludedTables | null = null;
 
   /** @param begun the snapshot that an interrupted run began, if any */
-  constructor(database: Database, begun: StartedSnapshot | null, to: CopyContext) {
+  constructor(database: Database, begun: StartedSnapshot | null, to: DatabaseCopyContext) {
     this.database = database;
     this.begun = begun;
     this.#to = to;
@@ -133,7 +133,7 @@ export class DatabaseCopy {
     } catch (error) {
       // Fail only this database if StarRocks refuses the statement: somebody may have dropped the database meanwhile.
       if (error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.fault))
-        this.end = { error: notCopiedError(this.database, starrocksMessageClause(error.message)) };
+        this.end = { error: databaseBackupFailedError(this.database, bareStarRocksErrorText(error.message)) };
       else if (error instanceof DeployError && error.problem.code === 'E_BACKUP') this.end = { error };
       else throw error;
     }
@@ -152,7 +152,7 @@ export class DatabaseCopy {
     // still contains the job of that backup, which would stay pending for ever.
     if (state === 'PENDING' && snapshotStartTime(other) !== null) return this.#cancel();
     const hint = `If nobody needs it, run \`CANCEL BACKUP FROM ${this.database.name}\`, and back up again.`;
-    throw notCopiedError(this.database, `the backup ${other} is in the way, and ${why}`, hint);
+    throw databaseBackupFailedError(this.database, `the backup ${other} is in the way, and ${why}`, hint);
   }
 
   async #follow(begun: StartedSnapshot, stillMs: number): Promise<void> {
@@ -185,7 +185,7 @@ export class DatabaseCopy {
   async #giveUp(why: string, { State: state }: SqlRow): Promise<void> {
     await this.#cancel();
     if (state !== 'UPLOADING') return this.#again(why);
-    this.end = { error: notCopiedError(this.database, why, BUCKET_HINT), upload: why };
+    this.end = { error: databaseBackupFailedError(this.database, why, BUCKET_ACCESS_HINT), upload: why };
   }
 
   async #cancel(): Promise<void> {
@@ -193,7 +193,7 @@ export class DatabaseCopy {
   }
 
   #again(why: string): void {
-    if (this.#tries >= TRIES) throw notCopiedError(this.database, why);
+    if (this.#tries >= TRIES) throw databaseBackupFailedError(this.database, why);
     [this.begun, this.doing, this.error] = [null, 'beginning again', null];
   }
 
@@ -215,8 +215,8 @@ export class DatabaseCopy {
     const { timestamp } = info;
     const spoilt = tablesWithGarbledNames(info, begun.tables);
     if (spoilt !== null) {
-      this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: NON_UTF_8_LEADER_REASON };
-      return this.#again(NON_UTF_8_LEADER_REASON);
+      this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: LEADER_LACKS_UTF_8_MESSAGE };
+      return this.#again(LEADER_LACKS_UTF_8_MESSAGE);
     }
     const versions = snapshotPartitionVersions(info);
     const absentees = begun.tables.filter(table => !versions.has(table));
@@ -238,7 +238,7 @@ export class DatabaseCopy {
  * @throws DeployError as soon as the run is cancelled; StarRocks' job continues
  */
 export async function waitForNextPoll(
-  { pollMs }: JobPolling,
+  { pollMs }: JobPollingSettings,
   signal: AbortSignal,
   interrupted: Omit<Problem, 'host'>,
 ): Promise<void> {
@@ -246,12 +246,12 @@ export async function waitForNextPoll(
   if (signal.aborted) throw new DeployError(interrupted);
 }
 
-export const BACKUP_INTERRUPTED = {
+export const BACKUP_INTERRUPTED_PROBLEM = {
   code: 'E_CANCELLED',
   step: 'backup',
   message: 'The run was interrupted before its backup was complete.',
   hint: 'StarRocks goes on copying, and the next run completes the backup. To stop StarRocks too, run `CANCEL BACKUP FROM` with the name of each database.',
 } as const;
 
-export const BUCKET_HINT =
+export const BUCKET_ACCESS_HINT =
   'Check that every machine with a BE reaches the bucket, and that the keys under `backup.secrets` may write there.';

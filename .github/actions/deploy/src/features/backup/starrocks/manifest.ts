@@ -2,7 +2,7 @@ import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import type { EncryptedArchive } from './encrypted-archive.ts';
 
 /** An image (checkpoint) of the FE metadata that a backup holds as an encrypted archive. */
-export interface SavedMetadata extends EncryptedArchive {
+export interface SavedFeMetadata extends EncryptedArchive {
   /** The address of the FE's machine from which the image was copied. */
   readonly host: string;
   /** The number of the image, which is the id of the last edit log entry that it includes. */
@@ -18,7 +18,7 @@ export interface StoredObject {
 }
 
 /** The list of a snapshot's objects. There may be millions, so it is stored in parts next to the manifest. */
-export interface FileList {
+export interface SnapshotFileList {
   readonly objects: number;
   readonly bytes: number;
   /** The parts of the list, sorted by object name. `last` is the name of the last object in a part. */
@@ -26,11 +26,11 @@ export interface FileList {
   /** By table, the prefix of its objects' names. */
   readonly folders: Readonly<Record<string, string>>;
   /** The files that were already missing from the bucket when this list was made. */
-  readonly gaps: readonly FileLoss[];
+  readonly gaps: readonly MissingOrChangedFiles[];
 }
 
 /** Objects that are missing from the bucket or have changed. */
-export interface FileLoss {
+export interface MissingOrChangedFiles {
   /** The table that needs these objects; null if every table does. */
   readonly table: string | null;
   readonly count: number;
@@ -47,16 +47,16 @@ export interface CopiedDatabase {
   readonly as_of: string;
   readonly tables: readonly string[];
   /** The list of the snapshot's files; absent in old backups (manifest format 1). */
-  readonly files?: FileList;
+  readonly files?: SnapshotFileList;
 }
 
 /** The version of the manifest format that this release of the program writes. */
-export const MANIFEST_FORMAT = 2;
+export const MANIFEST_FORMAT_VERSION = 2;
 
 /** Describes a backup. It is written last: without it there is no backup, whatever else the bucket holds. */
 export interface BackupManifest {
   /** The version of the manifest format. Version 1 has no file lists and no cluster id. */
-  readonly format: 1 | typeof MANIFEST_FORMAT;
+  readonly format: 1 | typeof MANIFEST_FORMAT_VERSION;
   /** The name of the backup and of its folder: its start time, such as `20261224T010000Z`. */
   readonly name: string;
   readonly cluster: string;
@@ -71,14 +71,14 @@ export interface BackupManifest {
   /** The objects in the backup's folder besides the manifest; absent in old backups (manifest format 1). */
   readonly objects?: readonly StoredObject[];
   /** The databases and tables whose data could not be backed up, each with the reason. */
-  readonly missing: readonly MissingData[];
+  readonly missing: readonly OmittedTableOrDatabase[];
   /** The saved FE metadata; absent if it could not be copied. */
-  readonly metadata?: SavedMetadata;
+  readonly metadata?: SavedFeMetadata;
   /** Where StarRocks' snapshot of the whole cluster is; only if the data is on object storage. */
   readonly cluster_snapshot?: string;
 }
 
-export interface MissingData {
+export interface OmittedTableOrDatabase {
   /** The name of the database or table, such as `sales` or `sales.orders`. */
   readonly what: string;
   readonly why: string;
@@ -101,12 +101,12 @@ export interface Backup extends BackupManifest {
   /** A restore from this backup has returned all expected rows. */
   readonly proven: boolean;
   readonly damaged?: BackupDamage;
-  /** Another cluster of the same name made this backup. Only `markForeignBackups` sets this. */
+  /** Another cluster of the same name made this backup. Only `markBackupsOfOtherClusters` sets this. */
   readonly foreign?: true;
 }
 
 /** Returns a clause that says what is wrong with a backup; null if no flaw is known. */
-export function backupFlaw({ damaged, missing }: Backup): string | null {
+export function describeBackupDefect({ damaged, missing }: Backup): string | null {
   if (damaged !== undefined) return `is damaged: ${damaged.why}`;
   const lacking = missing.map(({ what }) => what);
   return lacking.length === 0 ? null : `lacks ${abbreviateList(lacking, 3)}`;
@@ -114,10 +114,10 @@ export function backupFlaw({ damaged, missing }: Backup): string | null {
 
 /** Returns the backups that this cluster made and that are complete and undamaged. */
 export const goodBackups = (all: readonly Backup[]): Backup[] =>
-  all.filter(one => one.foreign !== true && backupFlaw(one) === null);
+  all.filter(one => one.foreign !== true && describeBackupDefect(one) === null);
 
 /** Names of the objects in the folder of a backup. */
-export const BACKUP_OBJECTS = {
+export const BACKUP_FILE_NAMES = {
   manifest: 'manifest.json',
   definitions: 'definitions.sql',
   rows: 'rows.json',
@@ -153,7 +153,7 @@ export const repositoryName = (cluster: string): string => `backup_${cluster.rep
 
 /** Returns an empty manifest that stands in for a backup that has lost both copies of its manifest. */
 export const lostManifestPlaceholder = (name: string): BackupManifest => ({
-  format: MANIFEST_FORMAT,
+  format: MANIFEST_FORMAT_VERSION,
   name,
   cluster: '',
   release: '',
@@ -167,13 +167,13 @@ export const isManifestLost = ({ cluster }: BackupManifest): boolean => cluster 
 
 /** Whether a manifest has a newer format than this release of the program can read. */
 export const isManifestFromNewerRelease = (text: string): boolean =>
-  Number(/^\s*\{\s*"format":\s*(\d+)/.exec(text)?.[1]) > MANIFEST_FORMAT;
+  Number(/^\s*\{\s*"format":\s*(\d+)/.exec(text)?.[1]) > MANIFEST_FORMAT_VERSION;
 
 /** Parses a backup's manifest. @returns null if the text is invalid or has an unknown format */
 export function parseBackupManifest(text: string): BackupManifest | null {
   try {
     const found = JSON.parse(text);
-    const isKnown = found?.format === 1 || (found?.format === MANIFEST_FORMAT && Array.isArray(found.objects));
+    const isKnown = found?.format === 1 || (found?.format === MANIFEST_FORMAT_VERSION && Array.isArray(found.objects));
     const isOne = isKnown && found.databases instanceof Object && Array.isArray(found.missing);
     return isOne ? found : null;
   } catch {
@@ -182,8 +182,8 @@ export function parseBackupManifest(text: string): BackupManifest | null {
 }
 
 /** The databases that the user chose to back up; undefined for all. */
-export type DatabaseChoice = readonly string[] | undefined;
+export type SelectedDatabases = readonly string[] | undefined;
 
 /** Whether a backup of the databases `has` includes all the databases `wanted`. */
-export const coversDatabases = (has: DatabaseChoice, wanted: DatabaseChoice): boolean =>
+export const selectionIncludesDatabases = (has: SelectedDatabases, wanted: SelectedDatabases): boolean =>
   has === undefined || wanted?.every(name => has.includes(name)) === true;

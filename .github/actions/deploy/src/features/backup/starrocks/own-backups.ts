@@ -1,11 +1,11 @@
 import type { FrontendRow, World } from '../../../planner/world/world.ts';
 import {
   type Backup,
-  backupFlaw,
   backupStartTime,
-  coversDatabases,
-  type DatabaseChoice,
+  describeBackupDefect,
   goodBackups,
+  type SelectedDatabases,
+  selectionIncludesDatabases,
 } from './manifest.ts';
 
 /** The facts that distinguish a cluster from another cluster of the same name. */
@@ -29,7 +29,7 @@ export function clusterIdentity(frontends: readonly FrontendRow[] | null, hosts:
 const idOf = (data: { readonly cluster_id: string | null } | undefined): string | null => data?.cluster_id ?? null;
 
 /** Marks the backups that another cluster has made. */
-export const markForeignBackups = (all: readonly Backup[], cluster: ClusterIdentity): Backup[] =>
+export const markBackupsOfOtherClusters = (all: readonly Backup[], cluster: ClusterIdentity): Backup[] =>
   all.map(one => (isOwn(one, cluster) ? one : { ...one, foreign: true }));
 
 /**
@@ -61,9 +61,9 @@ export interface BackupHealth {
  * @param all all backups, the newest first
  * @param wanted the databases that cluster.yaml wants backed up; a backup that does not cover them all is ignored
  */
-export function backupHealth(all: readonly Backup[], wanted: DatabaseChoice): BackupHealth {
-  const own = all.filter(one => one.foreign !== true && coversDatabases(one.chosen, wanted));
+export function backupHealth(all: readonly Backup[], wanted: SelectedDatabases): BackupHealth {
+  const own = all.filter(one => one.foreign !== true && selectionIncludesDatabases(one.chosen, wanted));
   const [backup] = own;
-  const flaw = backup === undefined ? null : backupFlaw(backup);
+  const flaw = backup === undefined ? null : describeBackupDefect(backup);
   return { good: goodBackups(own), flawed: backup === undefined || flaw === null ? null : { backup, flaw } };
 }

@@ -1,4 +1,4 @@
-import { parseShownBytes } from '../../../planner/world/gates.ts';
+import { parseStarRocksByteSize } from '../../../planner/world/gates.ts';
 import { sqlLiteral } from '../../../remote/starrocks/quoting.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
@@ -22,7 +22,7 @@ export interface Partition extends PartitionVersion {
 export type PartitionsByTable = ReadonlyMap<string, ReadonlyMap<string, Partition>>;
 
 /** The name of the placeholder partition, always empty, that StarRocks adds to a table with expression partitioning. */
-export const SHADOW_PARTITION = '$shadow_automatic_partition';
+export const PLACEHOLDER_PARTITION_NAME = '$shadow_automatic_partition';
 
 interface SubPartition {
   readonly id: number;
@@ -46,7 +46,7 @@ export async function readPartitions(sql: ClusterSql, database: string): Promise
   const found = new Map<string, Map<string, (SubPartition & Pick<Partition, 'bytes'>)[]>>();
   for (const row of rows ?? []) {
     const { TABLE_NAME: table = '', PARTITION_NAME: name = '', DATA_SIZE: size = '' } = row;
-    if (row['IS_TEMP'] === '1' || name === SHADOW_PARTITION) continue;
+    if (row['IS_TEMP'] === '1' || name === PLACEHOLDER_PARTITION_NAME) continue;
     const partitions = found.get(table) ?? new Map();
     const part = {
       id: Number(row['PARTITION_ID']),
@@ -70,4 +70,4 @@ export async function readPartitions(sql: ClusterSql, database: string): Promise
 
 /** Parses a size. StarRocks 4.1 shows a plain number, and 3.5 a number with a unit. */
 const bytesIn = (size: string): number =>
-  /^\d+$/.test(size) ? Number(size) : (parseShownBytes(size.toUpperCase()) ?? 0);
+  /^\d+$/.test(size) ? Number(size) : (parseStarRocksByteSize(size.toUpperCase()) ?? 0);

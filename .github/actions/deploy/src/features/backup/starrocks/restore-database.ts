@@ -2,32 +2,41 @@ import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import { DeployError, makeProblem, type Problem } from '../../../base/error.ts';
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { SHOW_PROC_DBS, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
-import { SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sql-failure.ts';
-import { type Queryable, type RefusedChange, sendChanges } from '../definitions/send-changes.ts';
-import { type PartitionExpiry, readPartitionExpiry, suspendExpiryChanges } from '../definitions/table-settings.ts';
+import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import { executeSqlChanges, type Queryable, type RejectedSqlChange } from '../definitions/send-changes.ts';
+import {
+  disablePartitionExpiryChanges,
+  type PartitionExpiry,
+  readPartitionExpiry,
+} from '../definitions/table-settings.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import type { JobContext } from './copy-database.ts';
+import type { BackupOrRestoreJobContext } from './copy-database.ts';
 import { readPartitions } from './partitions.ts';
 import { type RestoreFailure, waitForRestore } from './restore-job.ts';
 import type { ExistingTables, RestorePlan } from './restore-plan.ts';
-import { compareRows, countPartitionRows, type RowComparison, type RowCounts } from './row-counts.ts';
-import { JOB_LIMIT_SECONDS } from './snapshot-job.ts';
+import {
+  compareRowCountsWithBackup,
+  countPartitionRows,
+  type RowCountComparison,
+  type RowCounts,
+} from './row-counts.ts';
+import { BACKUP_JOB_TIMEOUT_SECONDS } from './snapshot-job.ts';
 
 export interface RestoreContext
-  extends Pick<JobContext, 'sql' | 'repository' | 'underLock' | 'doing' | 'signal' | 'pace'> {
+  extends Pick<BackupOrRestoreJobContext, 'sql' | 'repository' | 'underLock' | 'doing' | 'signal' | 'pace'> {
   /** The number of replicas that each restored tablet gets. */
   readonly replicas: number;
 }
 
 export interface RestoredTables {
   /** For each restored table, by name, how its row counts compare with the backup. */
-  readonly tables: ReadonlyMap<string, RowComparison>;
+  readonly tables: ReadonlyMap<string, RowCountComparison>;
   /**
    * For each restored table, by name, the partition expiry properties that were switched off, with their old values.
    */
   readonly held: ReadonlyMap<string, PartitionExpiry>;
   /** The changes that were to switch off partition expiry, but that StarRocks refused. */
-  readonly notHeld: readonly RefusedChange[];
+  readonly notHeld: readonly RejectedSqlChange[];
 }
 
 /**
@@ -51,7 +60,7 @@ export async function restoreDatabase(
     await sql.query(restoreStatement(plan, to));
   }).catch(error => {
     throw error instanceof SqlFailure && error.fault === 'refused'
-      ? notRestoredError(plan, starrocksMessageClause(error.message))
+      ? notRestoredError(plan, bareStarRocksErrorText(error.message))
       : error;
   });
   return finishRestore(plan, counts, to);
@@ -72,7 +81,7 @@ export async function finishRestore(plan: RestorePlan, counts: RowCounts, to: Re
   const rows = await countPartitionRows(sql, plan.to, names);
   const tables = plan.tables.map(({ from, to: name }) => {
     const now = { name, partitions: partitions.get(name), rows: rows[name] ?? {} };
-    return [name, compareRows({ name: from, before: counts[from] ?? {} }, now)] as const;
+    return [name, compareRowCountsWithBackup({ name: from, before: counts[from] ?? {} }, now)] as const;
   });
   return { tables: new Map(tables), ...expiry };
 }
@@ -101,7 +110,7 @@ function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreCo
   const properties = {
     backup_timestamp: plan.timestamp,
     replication_num: String(replicas),
-    timeout: String(JOB_LIMIT_SECONDS),
+    timeout: String(BACKUP_JOB_TIMEOUT_SECONDS),
   };
   return [
     `RESTORE SNAPSHOT ${sqlName(plan.to, plan.snapshot)} FROM ${sqlName(repository)}`,
@@ -116,11 +125,11 @@ function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreCo
  */
 async function suspendExpiry(sql: ClusterSql, plan: RestorePlan): Promise<Pick<RestoredTables, 'held' | 'notHeld'>> {
   const held = new Map<string, PartitionExpiry>();
-  const notHeld: RefusedChange[] = [];
+  const notHeld: RejectedSqlChange[] = [];
   for (const { to: table } of plan.tables) {
     const name = { database: plan.to, table };
     const expiry = await readPartitionExpiry(sql, name);
-    const refused = await sendChanges(sql, suspendExpiryChanges(name, expiry));
+    const refused = await executeSqlChanges(sql, disablePartitionExpiryChanges(name, expiry));
     if (refused.length === 0) held.set(table, expiry);
     notHeld.push(...refused);
   }
@@ -150,7 +159,7 @@ const notRestoredError = ({ from }: RestorePlan, why: string): DeployError =>
  * Returns a problem for each restored table that lacks rows.
  * @param nameOf returns the name of a table for the message
  */
-export const lostRowProblems = (nameOf: (table: string) => string, { tables }: RestoredTables): Problem[] =>
+export const missingRowsProblems = (nameOf: (table: string) => string, { tables }: RestoredTables): Problem[] =>
   [...tables].flatMap(([table, { lost }]) =>
     lost.length === 0
       ? []

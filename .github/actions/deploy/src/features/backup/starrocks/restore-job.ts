@@ -2,11 +2,17 @@ import { roughDuration } from '../../../planner/verify/time-span.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import { type JobContext, waitForNextPoll } from './copy-database.ts';
+import { type BackupOrRestoreJobContext, waitForNextPoll } from './copy-database.ts';
 import { readPartitions } from './partitions.ts';
 import { type ExistingTables, type RestorePlan, type RestoreScope, withRestoredSuffix } from './restore-plan.ts';
 import type { RowCounts } from './row-counts.ts';
-import { JOB_LIMIT_SECONDS, jobProgress, progressFingerprint, taskErrors, unfinishedTasks } from './snapshot-job.ts';
+import {
+  BACKUP_JOB_TIMEOUT_SECONDS,
+  jobProgress,
+  progressFingerprint,
+  taskErrors,
+  unfinishedTasks,
+} from './snapshot-job.ts';
 
 /** The reason why a restore job failed. The kind `lost` means that the bucket lacks a file of the snapshot. */
 export interface RestoreFailure {
@@ -41,7 +47,7 @@ const lastRestoreJob = async (sql: ClusterSql, database: string): Promise<SqlRow
  */
 export async function waitForRestore(
   { database, snapshot }: { readonly database: string; readonly snapshot: string },
-  { sql, pace, signal, doing }: Pick<JobContext, 'sql' | 'pace' | 'signal' | 'doing'>,
+  { sql, pace, signal, doing }: Pick<BackupOrRestoreJobContext, 'sql' | 'pace' | 'signal' | 'doing'>,
 ): Promise<RestoreFailure | null> {
   let [sign, since, tasks] = ['', 0, 0];
   for (;;) {
@@ -53,7 +59,7 @@ export async function waitForRestore(
     if (now.kind === 'finished') return null;
     const lost = taskErrors(row).find(error => MISSING_FILE_ERROR.test(error));
     const state = row['State'] ?? '';
-    const limitMs = state === 'PENDING' ? PENDING_FACTOR * pace.stillMs : 1000 * JOB_LIMIT_SECONDS;
+    const limitMs = state === 'PENDING' ? PENDING_FACTOR * pace.stillMs : 1000 * BACKUP_JOB_TIMEOUT_SECONDS;
     if (now.kind !== 'running' || lost !== undefined || stillMs >= limitMs) {
       if (now.kind !== 'cancelled') await sql.query(`CANCEL RESTORE FROM ${sqlName(database)}`);
       if (lost !== undefined) return { kind: 'lost', why: lost };
@@ -68,11 +74,11 @@ export async function waitForRestore(
     doing(
       `restoring ${database}: ${now.error === null ? `${state.toLowerCase()}${share}` : `trying again: ${now.error}`}`,
     );
-    await waitForNextPoll(pace, signal, RESTORE_INTERRUPTED);
+    await waitForNextPoll(pace, signal, RESTORE_INTERRUPTED_PROBLEM);
   }
 }
 
-export const RESTORE_INTERRUPTED = {
+export const RESTORE_INTERRUPTED_PROBLEM = {
   code: 'E_CANCELLED',
   step: 'restore',
   message: 'The run was interrupted, but StarRocks goes on with the restore that had begun.',

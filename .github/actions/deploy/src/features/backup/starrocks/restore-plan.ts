@@ -72,7 +72,7 @@ export const scopeHasDatabase = (part: RestoreScope, name: string): boolean =>
  * @param withoutData databases for which the backup has no data, only views, grants or settings
  * @throws DeployError E_RESTORE if the backup lacks the requested database or table
  */
-export function plansUnderOriginalNames(
+export function planRestoreToOriginalNames(
   part: RestoreScope,
   { name, databases }: BackupManifest,
   withoutData: readonly string[] = [],
@@ -112,15 +112,19 @@ export const withRestoredSuffix = (plan: RestorePlan): RestorePlan =>
     ? { ...plan, to: `${plan.to}${RESTORED_SUFFIX}`, isWhole: false }
     : { ...plan, tables: plan.tables.map(({ from }) => ({ from, to: `${from}${RESTORED_SUFFIX}` })) };
 
-export const restoresAsCopy = ({ from, to, tables }: RestorePlan): boolean =>
+export const restoresUnderDifferentName = ({ from, to, tables }: RestorePlan): boolean =>
   from !== to || tables.some(table => table.from !== table.to);
 
 /**
  * Decides where data is restored: under its original name if that is free, otherwise as a copy with a suffix.
- * @param plans from `plansUnderOriginalNames`, without those that an earlier run has restored
+ * @param plans from `planRestoreToOriginalNames`, without those that an earlier run has restored
  * @throws DeployError E_RESTORE if no name is free
  */
-export function planRestore(part: RestoreScope, plans: readonly RestorePlan[], present: ExistingTables): RestorePlan[] {
+export function resolveRestoreNameConflicts(
+  part: RestoreScope,
+  plans: readonly RestorePlan[],
+  present: ExistingTables,
+): RestorePlan[] {
   const takenIn = ({ to, tables }: RestorePlan): string | undefined => {
     const there = present.get(to) ?? [];
     if (part.kind !== 'table') return there.length > 0 ? to : undefined;
@@ -164,7 +168,7 @@ const restoreError = (message: string, hint: string): DeployError =>
  * If the plan restores a table as a copy under another name, returns the original's name, such as `sales.orders`.
  * Otherwise returns null.
  */
-export const tableWithRestoredCopy = ({ from, tables }: RestorePlan): string | null => {
+export const originalNameOfRestoredCopy = ({ from, tables }: RestorePlan): string | null => {
   const [table] = tables;
   return table === undefined || table.from === table.to ? null : `${from}.${table.from}`;
 };

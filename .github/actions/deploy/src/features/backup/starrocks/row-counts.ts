@@ -1,14 +1,14 @@
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import { type Partition, type PartitionVersion, readPartitions, SHADOW_PARTITION } from './partitions.ts';
+import { type Partition, type PartitionVersion, PLACEHOLDER_PARTITION_NAME, readPartitions } from './partitions.ts';
 
 /**
  * A partition's version, its number of rows, and the ids that distinguish it from a later partition of the same name.
  */
-export type PartitionCount = readonly [version: number, rows: number, ids?: string];
+export type PartitionRowCount = readonly [version: number, rows: number, ids?: string];
 
 /** The row counts of a database, by table name and then by partition name. */
-export type RowCounts = Readonly<Record<string, Readonly<Record<string, PartitionCount>>>>;
+export type RowCounts = Readonly<Record<string, Readonly<Record<string, PartitionRowCount>>>>;
 
 const PARTITIONS_PER_QUERY = 50;
 /** The version of a partition that was never loaded into. */
@@ -26,7 +26,7 @@ export async function countPartitionRows(sql: ClusterSql, name: string, tables: 
   const counted: (readonly [string, RowCounts[string]])[] = [];
   let silent = 0;
   for (const table of tables) {
-    const rows = new Map<string, PartitionCount>();
+    const rows = new Map<string, PartitionRowCount>();
     const partitions = [...(before.get(table) ?? [])];
     for (const [partition, { version, ids }] of partitions)
       if (version === EMPTY_VERSION) rows.set(partition, [version, 0, ids]);
@@ -60,7 +60,7 @@ export const countRowsStatement = (database: string, table: string, partitions: 
     .join(' UNION ALL ');
 
 /** Whether a partition has been neither written to nor replaced since it was counted. */
-export const isRowCountStillValid = (now: PartitionVersion | undefined, [version, , ids]: PartitionCount): boolean =>
+export const isRowCountStillValid = (now: PartitionVersion | undefined, [version, , ids]: PartitionRowCount): boolean =>
   now !== undefined && now.version === version && now.ids === ids;
 
 /** Returns the counts that are still valid for the partitions in `now`. */
@@ -81,7 +81,7 @@ export const stillValidRowCounts = (
 
 type Counts = RowCounts[string];
 
-export interface RowComparison {
+export interface RowCountComparison {
   /** The number of partitions with as many rows as in the backup. */
   readonly equal: number;
   /** The number of rows in these partitions. */
@@ -97,14 +97,14 @@ export interface RowComparison {
  * @param before the counts in the backup
  * @param now the partitions of the restored table, and the counts that could be taken
  */
-export function compareRows(
+export function compareRowCountsWithBackup(
   { name, before }: { readonly name: string; readonly before: Counts },
   now: {
     readonly name: string;
     readonly partitions: ReadonlyMap<string, Pick<Partition, 'version'>> | undefined;
     readonly rows: Counts;
   },
-): RowComparison {
+): RowCountComparison {
   const { partitions } = now;
   const counts = new Map(Object.entries(now.rows));
   const lost: string[] = [];
@@ -112,7 +112,7 @@ export function compareRows(
   let equal = 0;
   let sum = 0;
   for (const [partition, [version, rows]] of Object.entries(before)) {
-    if (partition === SHADOW_PARTITION) continue;
+    if (partition === PLACEHOLDER_PARTITION_NAME) continue;
     // An unpartitioned table has one partition, named after the table.
     const own = partition === name && partitions?.has(now.name) ? now.name : partition;
     const there = partitions?.get(own);

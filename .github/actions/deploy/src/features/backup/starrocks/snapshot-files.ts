@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { DeployError } from '../../../base/error.ts';
 import type { BackupBucket } from './backup-bucket.ts';
-import type { BackupManifest, FileList, FileLoss, StoredObject } from './manifest.ts';
+import type { BackupManifest, MissingOrChangedFiles, SnapshotFileList, StoredObject } from './manifest.ts';
 import type { RowCounts } from './row-counts.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts';
 
@@ -52,9 +52,9 @@ const UNORDERED = {
 async function writeFileList(
   listed: SnapshotLocation,
   see: (object: StoredObject) => void,
-): Promise<Pick<FileList, 'objects' | 'bytes' | 'parts'>> {
+): Promise<Pick<SnapshotFileList, 'objects' | 'bytes' | 'parts'>> {
   const { bucket, backup, snapshot } = listed;
-  const parts: FileList['parts'][number][] = [];
+  const parts: SnapshotFileList['parts'][number][] = [];
   let held: StoredObject[] = [];
   let [objects, bytes] = [0, 0];
   const flush = async () => {
@@ -87,7 +87,7 @@ async function writeFileList(
  */
 async function* objectsInFileList(
   { bucket, backup, snapshot }: SnapshotLocation,
-  { parts }: FileList,
+  { parts }: SnapshotFileList,
   begin: string,
 ): AsyncGenerator<StoredObject[] | string> {
   for (const [at, { last, sha256 }] of parts.entries()) {
@@ -112,7 +112,7 @@ const objectsIn = (text: string): StoredObject[] =>
  * Writes a list of a snapshot's files into the backup's folder, so that later checks can detect lost files. To detect
  * files that are already missing now, it also compares the list with the snapshot's tablets and row counts.
  */
-export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowCounts): Promise<FileList> {
+export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowCounts): Promise<SnapshotFileList> {
   /** By tablet id: whether the tablet has a data file. */
   const tablets = new Map<number, boolean>();
   let hasMeta = false;
@@ -148,14 +148,14 @@ export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowC
 
 /** Counts lost files by table, and keeps only the description of each table's first loss. */
 class LossCounter {
-  readonly #byTable = new Map<string | null, FileLoss>();
+  readonly #byTable = new Map<string | null, MissingOrChangedFiles>();
 
-  add({ table, count, first }: FileLoss): void {
+  add({ table, count, first }: MissingOrChangedFiles): void {
     const before = this.#byTable.get(table);
     this.#byTable.set(table, { table, count: count + (before?.count ?? 0), first: before?.first ?? first });
   }
 
-  get all(): FileLoss[] {
+  get all(): MissingOrChangedFiles[] {
     return [...this.#byTable.values()];
   }
 }
@@ -186,15 +186,15 @@ class Comparison {
    * The missing and changed objects. If not a single ETag matches, the backup is assumed to have been copied into a
    * bucket that encrypts objects, which changes all ETags. Changed ETags are then ignored.
    */
-  get losses(): FileLoss[] {
+  get losses(): MissingOrChangedFiles[] {
     const all = new LossCounter();
     for (const loss of [...this.#lost.all, ...(this.#keepsDigests ? this.#rewritten.all : [])]) all.add(loss);
     return all.all;
   }
 }
 
-export interface SnapshotCheck {
-  readonly losses: readonly FileLoss[];
+export interface SnapshotFileCheckResult {
+  readonly losses: readonly MissingOrChangedFiles[];
   /** The parts of the file list that cannot be read. Their objects were not checked. */
   readonly unread: readonly string[];
 }
@@ -206,9 +206,9 @@ export interface SnapshotCheck {
  */
 export async function checkSnapshotFiles(
   listed: SnapshotLocation,
-  files: FileList,
+  files: SnapshotFileList,
   tables: readonly string[] | null,
-): Promise<SnapshotCheck> {
+): Promise<SnapshotFileCheckResult> {
   const { folders, gaps } = files;
   const tablesByFolder = new Map(Object.entries(folders).map(([table, folder]) => [folder, table]));
   const comparison = new Comparison(name => tablesByFolder.get(tableFolderOf(name)) ?? null);
@@ -229,7 +229,7 @@ export async function checkSnapshotFiles(
       }
     }
   }
-  const isNeeded = ({ table }: FileLoss): boolean => isAll || table === null || tables.includes(table);
+  const isNeeded = ({ table }: MissingOrChangedFiles): boolean => isAll || table === null || tables.includes(table);
   return { losses: [...gaps.filter(isNeeded), ...comparison.losses], unread: [...new Set(unread)] };
 }
 

@@ -2,9 +2,9 @@ import { DeployError } from '../../../base/error.ts';
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
-import { SqlFailure, starrocksMessageClause } from '../../../remote/starrocks/sql-failure.ts';
+import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import type { MissingData } from './manifest.ts';
+import type { OmittedTableOrDatabase } from './manifest.ts';
 import type { RowCounts } from './row-counts.ts';
 
 export interface Database {
@@ -14,7 +14,7 @@ export interface Database {
 }
 
 /** The timeout of backup and restore jobs. StarRocks' default of one day is too short for a large database. */
-export const JOB_LIMIT_SECONDS = 3 * 86_400;
+export const BACKUP_JOB_TIMEOUT_SECONDS = 3 * 86_400;
 
 /** The suffix in the name of a snapshot that holds only selected tables instead of a whole database. */
 const PARTIAL_SUFFIX = '_part';
@@ -99,7 +99,7 @@ export function backupStatement(
   tables: readonly string[] | null,
 ): string {
   const only = tables === null ? '' : ` ON (${tables.map(name => sqlName(name)).join(', ')})`;
-  const properties = propertyList({ timeout: String(JOB_LIMIT_SECONDS) });
+  const properties = propertyList({ timeout: String(BACKUP_JOB_TIMEOUT_SECONDS) });
   return `BACKUP SNAPSHOT ${sqlName(database, snapshot)} TO ${sqlName(repository)}${only} PROPERTIES (${properties})`;
 }
 
@@ -121,7 +121,7 @@ export interface StartedSnapshot {
   readonly id: string;
   /** The tables that the database had when the snapshot began. */
   readonly tables: readonly string[];
-  readonly missing: readonly MissingData[];
+  readonly missing: readonly OmittedTableOrDatabase[];
   /** The row counts right after the snapshot was taken; absent until then. */
   readonly rows?: RowCounts;
 }
@@ -161,7 +161,7 @@ export async function beginSnapshot(
   const all = await readDataTableNames(to.sql, database);
   // If table names differ only in case, StarRocks backs up just one of them unless the statement lists them all.
   const hasTwins = new Set(all.map(name => name.toLowerCase())).size < all.length;
-  const missing: MissingData[] = [];
+  const missing: OmittedTableOrDatabase[] = [];
   let tables = all;
   // Retry without the offending tables until StarRocks accepts the statement: a single table that it cannot back up
   // makes it refuse the whole database.
@@ -170,18 +170,18 @@ export async function beginSnapshot(
       const { tables: names, why } = bad;
       missing.push(...names.map(table => ({ what: `${database.name}.${table}`, why })));
       tables = tables.filter(table => !names.includes(table));
-      if (tables.length === 0) throw notCopiedError(database, why);
+      if (tables.length === 0) throw databaseBackupFailedError(database, why);
     }
     const isWhole = bad === null && !hasTwins;
     const answer = await submitBackup(database, isWhole ? null : tables, to);
     if (!(answer instanceof SqlFailure)) return { snapshot: answer, id: database.id, tables, missing };
     bad = {
       tables: await findRefusedTables(database.name, tables, answer.message, to.sql),
-      why: starrocksMessageClause(answer.message),
+      why: bareStarRocksErrorText(answer.message),
     };
     // If the error names no table, a view or an external table may be the cause. These hold no data, so try once more
     // with only the data tables listed, and give up if that has failed too.
-    if (bad.tables.length === 0 && !isWhole) throw notCopiedError(database, bad.why);
+    if (bad.tables.length === 0 && !isWhole) throw databaseBackupFailedError(database, bad.why);
   }
 }
 
@@ -220,7 +220,11 @@ async function findRefusedTables(
 }
 
 /** Returns the error for a database that cannot be copied. Other databases are not affected. */
-export const notCopiedError = ({ name }: Pick<Database, 'name'>, why: string, hint = notCopiedHint(why)): DeployError =>
+export const databaseBackupFailedError = (
+  { name }: Pick<Database, 'name'>,
+  why: string,
+  hint = backupFailureHint(why),
+): DeployError =>
   new DeployError({
     code: 'E_BACKUP',
     step: `back up ${name}`,
@@ -229,10 +233,10 @@ export const notCopiedError = ({ name }: Pick<Database, 'name'>, why: string, hi
   });
 
 /** The reason for omitting a table that has a non-ASCII character in its name, or in that of a partition or rollup. */
-export const NON_UTF_8_LEADER_REASON = 'the leader does not run with UTF-8, and would spoil its names';
+export const LEADER_LACKS_UTF_8_MESSAGE = 'the leader does not run with UTF-8, and would spoil its names';
 
 /** Returns the hint for a table or database that a backup lacks for this reason. */
-export const notCopiedHint = (why: string): string =>
-  why === NON_UTF_8_LEADER_REASON
+export const backupFailureHint = (why: string): string =>
+  why === LEADER_LACKS_UTF_8_MESSAGE
     ? 'FEs take over UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.'
     : 'Fix that, and run the backup again.';

@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { DeployError } from '../../../base/error.ts';
 import type { BackupBucket } from './backup-bucket.ts';
-import { backupStartTime, type DatabaseChoice, isBackupName } from './manifest.ts';
-import { JOB_LIMIT_SECONDS, type StartedSnapshot } from './snapshot-job.ts';
+import { backupStartTime, isBackupName, type SelectedDatabases } from './manifest.ts';
+import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from './snapshot-job.ts';
 
 /** A record in the bucket about a backup that is not complete yet. The next run uses it to resume that backup. */
 export interface UnfinishedBackup {
   readonly name: string;
   readonly cluster_id: string;
-  readonly chosen?: DatabaseChoice;
+  readonly chosen?: SelectedDatabases;
   /** The snapshots that were started so far, by database name. */
   readonly snapshots: Readonly<Record<string, StartedSnapshot>>;
 }
@@ -24,7 +24,7 @@ const objectOf = (name: string): string => `${FOLDER}${name}.json`;
 
 /** Whether the backup is too old to resume: StarRocks' job has timed out, and one more day has passed. */
 export const isTooOldToResume = (one: Pick<UnfinishedBackup, 'name'>, now: Date): boolean =>
-  now.getTime() - backupStartTime(one).getTime() > 1000 * (JOB_LIMIT_SECONDS + 86_400);
+  now.getTime() - backupStartTime(one).getTime() > 1000 * (BACKUP_JOB_TIMEOUT_SECONDS + 86_400);
 
 async function readRecord(bucket: BackupBucket, name: string): Promise<StoredRecord | null> {
   const text = await bucket.find(objectOf(name));
@@ -45,7 +45,7 @@ export async function unfinishedBackups(bucket: BackupBucket): Promise<Unfinishe
 }
 
 /** Returns the folders and snapshots of the backups that a run may still resume. */
-export async function resumableFiles(
+export async function filesOfResumableBackups(
   bucket: BackupBucket,
   now: Date,
 ): Promise<{ readonly names: ReadonlySet<string>; readonly snapshots: ReadonlySet<string> }> {

@@ -1,7 +1,7 @@
 import { updateClusterRows } from '../build-world.ts';
-import type { SqlFinding, SqlManagedEntry } from './entry.ts';
+import type { SqlConfigDeviation, SqlConfigReconciler } from './entry.ts';
 
-const ROOT_WITHOUT_PASSWORD: SqlFinding = {
+const ROOT_WITHOUT_PASSWORD: SqlConfigDeviation = {
   kind: 'root-open',
   expected: 'root with the configured password',
   found: 'root logs in with no password',
@@ -9,7 +9,7 @@ const ROOT_WITHOUT_PASSWORD: SqlFinding = {
 };
 
 /** Sets the password of StarRocks' root user to the configured one, if root has no password yet. */
-export const rootPasswordEntry: SqlManagedEntry<{ readonly kind: 'setRootPassword' }> = {
+export const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassword' }> = {
   kind: 'setRootPassword',
   title: "set root's password",
   text: "setting root's password",
@@ -17,7 +17,7 @@ export const rootPasswordEntry: SqlManagedEntry<{ readonly kind: 'setRootPasswor
     if (rows?.root_open !== true) return [];
     return [
       {
-        wave: rootPasswordEntry.title,
+        wave: rootPasswordReconciler.title,
         at: null,
         reason: 'root has no password yet',
         statement: { kind: 'setRootPassword' },
@@ -35,14 +35,14 @@ export const rootPasswordEntry: SqlManagedEntry<{ readonly kind: 'setRootPasswor
 /**
  * Creates the StarRocks user that cluster.yaml names, with the rights that a deploy needs. The run does this as root.
  */
-export const deployUserEntry: SqlManagedEntry<{ readonly kind: 'createUser' }> = {
+export const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }> = {
   kind: 'createUser',
   title: 'create the StarRocks user for deploys',
   text: 'creating the user',
   differences({ rows, desired }) {
     if (rows?.user_missing !== true) return [];
     const reason = `${desired.user} does not exist yet, and gets root's password`;
-    return [{ wave: deployUserEntry.title, at: null, reason, statement: { kind: 'createUser' } }];
+    return [{ wave: deployUserReconciler.title, at: null, reason, statement: { kind: 'createUser' } }];
   },
   after: world => updateClusterRows(world, () => ({ user_missing: false })),
   founded: desired => ({ user_missing: desired.user !== undefined }),

@@ -1,8 +1,8 @@
 import { updateBackendRow } from '../build-world.ts';
 import { isComputeNode } from '../cluster-view.ts';
-import { nodeIdentity } from '../placement.ts';
+import { nodeHostAndPort } from '../placement.ts';
 import { wantedLocationLabel } from '../world.ts';
-import type { SqlDifference, SqlManagedEntry } from './entry.ts';
+import type { SqlConfigDifference, SqlConfigReconciler } from './entry.ts';
 
 interface SetLocation {
   readonly kind: 'setLocation';
@@ -12,13 +12,13 @@ interface SetLocation {
 }
 
 /** Sets each BE's location label, and clears a label that was removed from cluster.yaml. */
-export const locationsEntry: SqlManagedEntry<SetLocation> = {
+export const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
   kind: 'setLocation',
   title: 'label SERVICE on HOST',
   text: 'labelling the BE',
   headline: ({ hosts }) => `labels ${hosts}`,
   differences: v =>
-    v.backends.flatMap((node): SqlDifference<SetLocation>[] => {
+    v.backends.flatMap((node): SqlConfigDifference<SetLocation>[] => {
       const { host, row } = node;
       const location = wantedLocationLabel(v.world, host);
       if (isComputeNode(node) || row === null || location === null || row.location === location) return [];
@@ -27,7 +27,7 @@ export const locationsEntry: SqlManagedEntry<SetLocation> = {
           wave: 'set location labels',
           at: node,
           reason: location === '' ? `cluster.yaml no longer names ${row.location}` : `its location is ${location}`,
-          statement: { kind: 'setLocation', ...nodeIdentity(node), location },
+          statement: { kind: 'setLocation', ...nodeHostAndPort(node), location },
           finding: {
             kind: 'wrong-location',
             expected: location || 'no location',

@@ -4,15 +4,15 @@ import {
   type ClusterNode,
   type ClusterView,
   isComputeNode,
+  isContainerUpToDate,
   isNodeUp,
   isSelectedAndReachable,
-  isUpToDate,
 } from '../cluster-view.ts';
 import { confPath } from '../live-changes.ts';
-import { nodeIdentity } from '../placement.ts';
-import { driftOf, withoutDrift } from '../setting-drift.ts';
-import { type Container, type LiveChange, nodeKey, type World } from '../world.ts';
-import type { SqlDifference, SqlManagedEntry } from './entry.ts';
+import { nodeHostAndPort } from '../placement.ts';
+import { settingDriftOfNode, withSettingDriftCleared } from '../setting-drift.ts';
+import { type Container, type LiveSettingChange, nodeKey, type World } from '../world.ts';
+import type { SqlConfigDifference, SqlConfigReconciler } from './entry.ts';
 
 /** Changes settings of a running node until its process ends. An FE passes them on to all other FEs. */
 export interface SetSettingsStatement {
@@ -34,17 +34,19 @@ export interface SetSettingsStatement {
  * Applies the conf lines that a running node can take, so that it needs no restart. A line is applied again if the
  * running value has drifted from it.
  */
-export const liveSettingsEntry: SqlManagedEntry<SetSettingsStatement> = {
+export const liveSettingsReconciler: SqlConfigReconciler<SetSettingsStatement> = {
   kind: 'setSettings',
   title: 'change settings of SERVICE on HOST live',
   text: 'changing settings of',
   differences(v) {
     const all = inTrialOrder(v).flatMap(node => differenceOf(v, node) ?? []);
-    const first = all.find(({ statement }) => settingValueKeys(statement).some(one => !v.memory.tried?.includes(one)));
+    const first = all.find(({ statement }) =>
+      settingAssignmentKeys(statement).some(one => !v.memory.tried?.includes(one)),
+    );
     if (first === undefined) return all;
     return [{ ...first, wave: 'try settings on one node first', statement: { ...first.statement, trial: true } }];
   },
-  after: afterSetSettings,
+  after: worldAfterSettingsChange,
   // The plan's safety proof already tells states apart by each container's digest and changing settings.
   proofKey: ({ setting_drift }) => JSON.stringify(setting_drift) ?? '',
 };
@@ -53,14 +55,17 @@ export const liveSettingsEntry: SqlManagedEntry<SetSettingsStatement> = {
  * Simulates the statement: the node's running values of these settings no longer count as drifted. Changed conf lines
  * count as applied only later, when the `settle` operation has recorded them on the machine.
  */
-export function afterSetSettings(world: World, { node, service, settings: values }: SetSettingsStatement): World {
-  return withoutDrift(world, nodeKey(node.host, service), Object.keys(values));
+export function worldAfterSettingsChange(
+  world: World,
+  { node, service, settings: values }: SetSettingsStatement,
+): World {
+  return withSettingDriftCleared(world, nodeKey(node.host, service), Object.keys(values));
 }
 
 /**
  * Returns one key for each value of the statement, such as `fe NAME = VALUE`. All FEs share a key, and so do all BEs.
  */
-export const settingValueKeys = ({ service, settings: values }: SetSettingsStatement): string[] =>
+export const settingAssignmentKeys = ({ service, settings: values }: SetSettingsStatement): string[] =>
   Object.entries(values).map(([name, value]) => `${service === 'starrocks-fe' ? 'fe' : 'be'} ${name} = ${value}`);
 
 /**
@@ -73,7 +78,7 @@ const inTrialOrder = ({ frontends, backends, rows }: ClusterView): ClusterNode[]
 ];
 
 /** Whether this run can change settings of the running node by SQL. */
-export function canSetLive(v: ClusterView, node: ClusterNode): boolean {
+export function canChangeSettingsLive(v: ClusterView, node: ClusterNode): boolean {
   const { service, container, row } = node;
   if (!isSelectedAndReachable(node) || !isNodeUp(node, v.memory) || container === null || row === null) return false;
   if (container.declines === service.digest) return false;
@@ -83,18 +88,20 @@ export function canSetLive(v: ClusterView, node: ClusterNode): boolean {
   return service.kind === 'fe' ? v.frontends.every(one => one.selected || one.host.maintenance) : mayUpdate(v, row);
 }
 
-function differenceOf(v: ClusterView, node: ClusterNode): SqlDifference<SetSettingsStatement> | null {
+function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<SetSettingsStatement> | null {
   const { key, host, service, container } = node;
   const change = changeOf(v, node);
   // A node that differs in more than live settings restarts instead.
-  if (container === null || (change === null && !isUpToDate(node))) return null;
-  const drift = driftOf(v.world, key).flatMap(({ live, ...one }) => (live === undefined ? [] : [{ ...one, live }]));
+  if (container === null || (change === null && !isContainerUpToDate(node))) return null;
+  const drift = settingDriftOfNode(v.world, key).flatMap(({ live, ...one }) =>
+    live === undefined ? [] : [{ ...one, live }],
+  );
   const values = { ...Object.fromEntries(drift.map(({ name, live }) => [name, live])), ...change?.settings };
-  if (Object.keys(values).length === 0 || !canSetLive(v, node)) return null;
+  if (Object.keys(values).length === 0 || !canChangeSettingsLive(v, node)) return null;
   const [path, expects, digest] = [change?.path ?? confPath(host, service.name), container.digest, service.digest];
   const again = Object.entries(change?.settings ?? {}).filter(([name]) => drift.every(one => one.name !== name));
   const reasons = [
-    ...(isUpToDate(node)
+    ...(isContainerUpToDate(node)
       ? again.map(([name, value]) => `${name} = ${value} again`)
       : [v.world.changed_settings?.[`${host.address}/${path}`] ?? `${path} differs`]),
     ...drift.map(({ name, running, expected }) => `${name} ${running} → ${expected}`),
@@ -108,7 +115,7 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlDifference<SetSetti
     statement: {
       kind: 'setSettings',
       service: service.name,
-      node: nodeIdentity(node),
+      node: nodeHostAndPort(node),
       settings: values,
       expects,
       digest,
@@ -121,10 +128,10 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlDifference<SetSetti
  * Returns the settings that the node can change live to match cluster.yaml; null if there are none, or if its container
  * differs in other ways too.
  */
-function changeOf({ world }: ClusterView, node: ClusterNode): LiveChange | null {
+function changeOf({ world }: ClusterView, node: ClusterNode): LiveSettingChange | null {
   const { container, service } = node;
   const change = world.live_changes?.[node.key];
-  if (container === null || (isUpToDate(node) && !isChanging(container))) return null;
+  if (container === null || (isContainerUpToDate(node) && !isChanging(container))) return null;
   return change?.from === container.digest && change.to === service.digest ? change : null;
 }
 

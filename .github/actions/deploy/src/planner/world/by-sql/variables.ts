@@ -2,9 +2,9 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
 import { updateClusterRows } from '../build-world.ts';
-import { matchesShownValue } from '../conf-values.ts';
+import { confValueEqualsReportedValue } from '../conf-values.ts';
 import type { GlobalVariable, World } from '../world.ts';
-import type { SqlManagedEntry } from './entry.ts';
+import type { SqlConfigReconciler } from './entry.ts';
 
 export interface SetVariablesStatement {
   readonly kind: 'setVariables';
@@ -25,7 +25,7 @@ const modes = (text: string): string => [...new Set(text.toUpperCase().match(/\w
 export function variableHasValue(name: string, found: GlobalVariable | undefined, wanted: string | null): boolean {
   if (found === undefined) return false;
   if (wanted === null) return found.isDefault;
-  return name === 'sql_mode' ? modes(found.value) === modes(wanted) : matchesShownValue(found.value, wanted);
+  return name === 'sql_mode' ? modes(found.value) === modes(wanted) : confValueEqualsReportedValue(found.value, wanted);
 }
 
 const SHOWN = 5;
@@ -35,7 +35,7 @@ const SHOWN = 5;
  * a value that the file once gave it. Leaves all others alone: an upgrade keeps the old release's defaults, so an
  * unusual value does not prove that a person has set it.
  */
-export const globalVariablesEntry: SqlManagedEntry<SetVariablesStatement> = {
+export const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
   kind: 'setVariables',
   title: 'set global variables',
   text: 'setting global variables',
@@ -56,7 +56,7 @@ export const globalVariablesEntry: SqlManagedEntry<SetVariablesStatement> = {
       return was === undefined ? `${name} = ${shown(wanted)}` : `${name} ${shown(was)} → ${shown(wanted)}`;
     });
     const statement = { kind: 'setVariables', values: Object.fromEntries(changes) } as const;
-    return [{ wave: globalVariablesEntry.title, at: null, reason: abbreviateList(texts, SHOWN), statement }];
+    return [{ wave: globalVariablesReconciler.title, at: null, reason: abbreviateList(texts, SHOWN), statement }];
   },
   after: (world, { values }) =>
     updateClusterRows(world, rows => ({ variables: { ...rows.variables, ...asShown(values) } })),

@@ -1,7 +1,7 @@
 import { updateClusterRows } from '../build-world.ts';
 import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../cluster-view.ts';
 import type { MachineOperation } from '../machine-operations.ts';
-import type { SqlManagedEntry } from './entry.ts';
+import type { SqlConfigReconciler } from './entry.ts';
 
 /*
  * StarRocks accepts a storage volume that it cannot write to, and a cluster with tables cannot be founded again on
@@ -9,14 +9,14 @@ import type { SqlManagedEntry } from './entry.ts';
  */
 
 /** Returns the operations that test a write to object storage from the node's machine; [] without shared data. */
-export const storageWriteCheck = (
+export const objectStorageWriteTestOperations = (
   { desired }: ClusterView,
   { host }: Pick<ClusterNode, 'host'>,
 ): readonly MachineOperation[] =>
   desired.shared_data === undefined ? [] : [{ kind: 'tryVolume', host: host.address }];
 
 /** Creates the storage volume or updates its properties and secrets, and makes it the default volume. */
-export const storageVolumeEntry: SqlManagedEntry<{ readonly kind: 'setVolume' }> = {
+export const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' }> = {
   kind: 'setVolume',
   title: 'set the storage volume',
   text: 'setting the storage volume',
@@ -33,7 +33,13 @@ export const storageVolumeEntry: SqlManagedEntry<{ readonly kind: 'setVolume' }>
           : 'its properties or secrets differ';
     const statement = { kind: 'setVolume' } as const;
     return [
-      { wave: storageVolumeEntry.title, at: from.host.address, reason, first: storageWriteCheck(v, from), statement },
+      {
+        wave: storageVolumeReconciler.title,
+        at: from.host.address,
+        reason,
+        first: objectStorageWriteTestOperations(v, from),
+        statement,
+      },
     ];
   },
   after: (world, _, { shared_data }) =>
