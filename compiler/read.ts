@@ -8,33 +8,32 @@ import {
 } from './diagnostics/diagnostic.ts';
 import { mergeValueAndCharacterFixes, normalizeYamlValueSpellings, type ValueSpellingFix } from './forms/clean-form.ts';
 import type { Be, Cluster, Host } from './model/cluster.ts';
-import { monitoringKinds } from './monitoring/tool-kinds.ts';
+import { monitoringKinds } from './monitoring/service-kinds.ts';
 import { type AllocatedPorts, allocatePorts, type PortRequest, readPreviousPorts } from './ports/allocate.ts';
 import { backupSettingsOf } from './rules/backup.ts';
 import { checkRules } from './rules/check-rules.ts';
 import { userConfLines } from './rules/conf.ts';
 import { containerFiles } from './rules/container-files.ts';
+import { defaultStorageFolder, folderForBeInstance } from './rules/folders.ts';
+import { registryLoginOf } from './rules/images-and-version.ts';
+import { type MemoryPlan, planMemory } from './rules/memory.ts';
+import { monitoringOnHost, monitoringPorts } from './rules/monitoring.ts';
+import { checkOtherClusters, type OtherCluster } from './rules/other-clusters.ts';
+import { detectConfigOfAnotherTool } from './rules/other-tools.ts';
+import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/ports.ts';
+import { proxyOnHost, proxyPorts } from './rules/proxy.ts';
+import { renameLegacyKeys } from './rules/renamed-keys.ts';
+import { downgradeExistingSecretErrors } from './rules/secret-detection.ts';
+import { deployUserOf, passwordVariable, secretConfLines, secretEnvMapping } from './rules/secret-variables.ts';
+import { sharedDataBucket, sharedDataConfLines, sharedDataPorts } from './rules/shared-data.ts';
+import { parseSizeWithSourceSpan } from './rules/size.ts';
+import { suppressFollowOnSizingFindings } from './rules/topology.ts';
 import {
   readUnvalidatedCluster,
   type UnvalidatedBe,
   type UnvalidatedCluster,
   type UnvalidatedHost,
-} from './rules/draft.ts';
-import { defaultStorageFolder, folderForBeInstance } from './rules/folders.ts';
-import { registryLoginOf } from './rules/images.ts';
-import { type MemoryPlan, planMemory } from './rules/memory.ts';
-import { monitoringOnHost, monitoringPorts } from './rules/monitoring.ts';
-import { checkOtherClusters, type OtherCluster } from './rules/other-clusters.ts';
-import { detectConfigOfAnotherTool } from './rules/other-tools.ts';
-import { deployUserOf, passwordVariable } from './rules/password.ts';
-import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/ports.ts';
-import { proxyOnHost, proxyPorts } from './rules/proxy.ts';
-import { renameLegacyKeys } from './rules/renamed-keys.ts';
-import { downgradeExistingSecretErrors } from './rules/secret-detection.ts';
-import { secretConfLines, secretEnvMapping } from './rules/secret-variables.ts';
-import { sharedDataBucket, sharedDataConfLines, sharedDataPorts } from './rules/shared-data.ts';
-import { parseSizeWithSourceSpan } from './rules/size.ts';
-import { suppressFollowOnSizingFindings } from './rules/topology.ts';
+} from './rules/unvalidated-cluster.ts';
 import { CLUSTER_SCHEMA, HOST_SCHEMA, type HostValues } from './schema/cluster-yaml.ts';
 import { relocateMisplacedKeys } from './schema/misplaced-keys.ts';
 import { repairMisparsedMappings } from './schema/repair-entries.ts';

@@ -3,13 +3,18 @@ import { watch } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type CompileResult, compile } from '../compile.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
+import { plural } from '../diagnostics/message-text.ts';
 import { renderAsAnnotations, renderAsJson, renderForTerminal } from '../diagnostics/render.ts';
-import { plural } from '../diagnostics/wording.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { summarizeSpellingFixes } from '../forms/describe-changes.ts';
 import { decodeText } from '../source/decode.ts';
-import { compareWithCompiled, type FileDifference, filesOfLastCompile } from '../stale/difference.ts';
-import { renderStaleFiles, renderWrittenFiles } from '../stale/render.ts';
+import {
+  compareWithCompiled,
+  type FileDifference,
+  filesOfLastCompile,
+  renderStaleFiles,
+  renderWrittenFiles,
+} from '../stale/difference.ts';
 import { CompilerUserError, printToStdout, readClusterFile, runCompilerCommand } from './command-io.ts';
 import {
   formatPathList,
@@ -21,7 +26,7 @@ import {
   resolveOutFolder,
 } from './compiled-folder.ts';
 import { otherClusters } from './find-clusters.ts';
-import { clusterJsonWithMainBranchPorts, hasNoGitHistory } from './known-ports.ts';
+import { clusterJsonWithMainBranchPorts, hasNoGitHistory } from './main-branch-ports.ts';
 
 interface CompileOptions {
   readonly cluster: string;

@@ -12,8 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
-import { abbreviateList } from '../diagnostics/wording.ts';
+import { abbreviateList, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { isConfFile } from '../emit/service-folders.ts';
 import { filesOfLastCompile, type GeneratedFileOnDisk } from '../stale/difference.ts';

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { readPreviousClusterJson } from '../contract/read-cluster-json.ts';
 import { valueBeforeAndAfterFormatting } from '../forms/describe-changes.ts';
 import { type FormatPass, type FormatResult, formatClusterYaml } from '../forms/format.ts';
-import { lineNumberAt } from '../source/span.ts';
+import { lineNumberAt } from '../source/node.ts';
 import {
   CompilerUserError,
   printToStdout,

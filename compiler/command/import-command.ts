@@ -5,8 +5,7 @@
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
-import { abbreviateList, plural } from '../diagnostics/wording.ts';
+import { abbreviateList, plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { type HostEnvFiles, importEnvFiles, serviceOfEnvFile } from '../import/import-env-files.ts';
 import { importTopology, isInventoryOrTopologyText } from '../import/import-topology.ts';

@@ -1,9 +1,23 @@
+/** Reads JSON whose form is not checked, such as the cluster.json of another release. */
+
 import type { ErrorObject, ValidateFunction } from 'ajv';
 import { compileSchema } from '../schema/compile-schema.ts';
 import schema from './cluster-json.schema.json' with { type: 'json' };
 import contract from './cluster-json.schema.json' with { type: 'json' };
 import type { ClusterJson, CompiledHost } from './cluster-json.ts';
-import { jsonField, jsonList } from './unchecked-json.ts';
+
+/** Returns the value of a key, or undefined if `value` is not an object or lacks the key. */
+export function jsonField(value: unknown, name: string): unknown {
+  return typeof value === 'object' && value !== null && Object.hasOwn(value, name)
+    ? (value as Record<string, unknown>)[name]
+    : undefined;
+}
+
+/** Returns the entries of the list under a key; none if there is no such list. */
+export function jsonList(value: unknown, name: string): readonly unknown[] {
+  const list = jsonField(value, name);
+  return Array.isArray(list) ? list : [];
+}
 
 export type ClusterJsonParseResult =
   | { readonly cluster: ClusterJson; readonly problems?: never }

@@ -5,12 +5,10 @@
  */
 
 import { findAlertmanagerSecret } from '../rules/monitoring.ts';
-import { isPasswordVariable } from '../rules/password.ts';
 import { fileTextHasSecret, holdsSecret } from '../rules/secret-detection.ts';
-import { isSafeVariableName } from '../rules/secret-variables.ts';
-import type { DiagnosticCode } from './code.ts';
-import type { Diagnostic } from './diagnostic.ts';
-import { maskUrlPasswords } from './sanitize.ts';
+import { isPasswordVariable, isSafeVariableName } from '../rules/secret-variables.ts';
+import type { Diagnostic, DiagnosticCode } from './diagnostic.ts';
+import { maskUrlPasswords } from './message-text.ts';
 
 /**
  * A function that returns a line of the file by number (from 1), with `*` in place of everything from its first secret.

@@ -1,8 +1,11 @@
-import { DIAGNOSTIC_TITLES } from './code.ts';
-import type { Diagnostic, DiagnosticSeverity, RelatedSourceLocation } from './diagnostic.ts';
+import {
+  DIAGNOSTIC_TITLES,
+  type Diagnostic,
+  type DiagnosticSeverity,
+  type RelatedSourceLocation,
+} from './diagnostic.ts';
 import { type MaskedLineReader, maskSecrets } from './mask-secrets.ts';
-import { replaceControlCharacters } from './sanitize.ts';
-import { plural } from './wording.ts';
+import { plural, replaceControlCharacters } from './message-text.ts';
 
 type Colour = DiagnosticSeverity | 'frame' | 'strong';
 type Paint = (colour: Colour, text: string) => string;

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 import type { AuxiliaryServiceKind, ServiceName } from '../contract/cluster-json.ts';
 import type { Be, ContainerFile, Fe, Host } from '../model/cluster.ts';
-import { auxiliaryServiceName } from '../monitoring/tool-kinds.ts';
+import { auxiliaryServiceName } from '../monitoring/service-kinds.ts';
 import { mebibyte, parseSize } from '../rules/size.ts';
 import { BE_STOP_SECONDS } from './conf.ts';
 import { GENERATED_NOTICE } from './mounted-file.ts';

@@ -3,9 +3,8 @@
  * which StarRocks fills in from each host's env file.
  */
 
-import { isAtLeast } from '../releases/compare.ts';
 import { javaVersionOf } from '../releases/java.ts';
-import { FIRST_RELEASE_BY_FEATURE, RECOMMENDED_RELEASE } from '../releases/release-table.ts';
+import { FIRST_RELEASE_BY_FEATURE, isAtLeast, RECOMMENDED_RELEASE } from '../releases/release-table.ts';
 import { GENERATED_NOTICE } from './mounted-file.ts';
 
 /** Seconds that a BE or compute node gets from SIGTERM until Docker kills it. */

@@ -1,6 +1,6 @@
 import type { ServiceName } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
-import { auxiliaryServiceName, auxiliaryServicesOnHost } from '../monitoring/tool-kinds.ts';
+import { auxiliaryServiceName, auxiliaryServicesOnHost } from '../monitoring/service-kinds.ts';
 import { type BePortName, bePortNames } from '../ports/names.ts';
 import {
   beEnvPrefix,

@@ -1,5 +1,4 @@
-import { haproxyFiles } from '../clients/haproxy.ts';
-import { keepalivedFiles } from '../clients/keepalived.ts';
+import { haproxyFiles, keepalivedFiles } from '../clients/proxy-services.ts';
 import { isHostNameRatherThanIp, isIpv6 } from '../contract/address.ts';
 import {
   APP_ENV_FILE_NAME,
@@ -13,7 +12,7 @@ import {
 } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
 import { monitoringMounts } from '../monitoring/containers.ts';
-import { auxiliaryServiceName, auxiliaryServicesOnHost } from '../monitoring/tool-kinds.ts';
+import { auxiliaryServiceName, auxiliaryServicesOnHost } from '../monitoring/service-kinds.ts';
 import { parseSize } from '../rules/size.ts';
 import asUser from '../scripts/as-user.sh';
 import beEntrypoint from '../scripts/be-entrypoint.sh';

@@ -1,9 +1,9 @@
 import { hostPort } from '../contract/address.ts';
 import type { MonitoringKind } from '../contract/cluster-json.ts';
-import { plural } from '../diagnostics/wording.ts';
+import { plural } from '../diagnostics/message-text.ts';
 import type { Be, ClientProxy, Cluster, Fe, Host } from '../model/cluster.ts';
 import { hasAlertmanagerConfig } from '../monitoring/containers.ts';
-import { auxiliaryServiceName, auxiliaryServicesOnHost, isMonitoringTool } from '../monitoring/tool-kinds.ts';
+import { auxiliaryServiceName, auxiliaryServicesOnHost, isMonitoringTool } from '../monitoring/service-kinds.ts';
 import type { BePorts } from '../schema/cluster-yaml.ts';
 import { escapeMarkdownText, escapeMermaidLabel, markdownCodeSpan } from './escape.ts';
 import { mysqlCommand } from './mysql-command.ts';

@@ -1,10 +1,9 @@
-import { haproxyServices } from '../clients/haproxy.ts';
-import { keepalivedServices } from '../clients/keepalived.ts';
+import { haproxyServices, keepalivedServices } from '../clients/proxy-services.ts';
 import type { ServiceName } from '../contract/cluster-json.ts';
 import type { Host } from '../model/cluster.ts';
 import { monitoringServices } from '../monitoring/containers.ts';
 import { composeServices, composeText } from './compose.ts';
-import { mountedFileDigest } from './digests-of-0.2.0.ts';
+import { mountedFileDigest } from './legacy-digests.ts';
 import { sha256 } from './sha256.ts';
 
 export interface RenderedComposeFile {

@@ -1,10 +1,15 @@
 import { parse } from 'yaml';
 import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
-import { isFeDefault } from '../releases/fe-default.ts';
+import { isFeDefault } from '../releases/known-settings.ts';
 import { canonicalJson } from './declared-digests.ts';
-import { CONF_LINES_ONLY_IN_V010, composeServiceAsInV010, fileDigestAsInV010 } from './digests-of-0.1.0.ts';
-import { linesWithoutCommentsOrBlanks, toV020FileLayout } from './digests-of-0.2.0.ts';
 import { type EnvValues, envKeysForJoiningCluster, withoutEnvKeys } from './env-files.ts';
+import {
+  CONF_LINES_ONLY_IN_V010,
+  composeServiceAsInV010,
+  fileDigestAsInV010,
+  linesWithoutCommentsOrBlanks,
+  toV020FileLayout,
+} from './legacy-digests.ts';
 import type { MountedFile } from './mounted-file.ts';
 import { composeServiceJson, type RenderCache } from './render-cache.ts';
 import { isConfFile } from './service-folders.ts';

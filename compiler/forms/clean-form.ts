@@ -9,10 +9,11 @@ import {
   mapEntryValues,
   mapListItems,
   type ScalarNode,
+  type Span,
+  type TextEdit,
   textValue,
   type YamlNode,
 } from '../source/node.ts';
-import type { Span, TextEdit } from '../source/span.ts';
 import { parseIpAddress, parseMachineAddress } from './address.ts';
 import {
   allowsEmptyMapping,

@@ -1,8 +1,7 @@
 import { parse } from 'yaml';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from '../schema/keys.ts';
-import type { ScalarNode } from '../source/node.ts';
-import { FILE_START } from '../source/span.ts';
+import { FILE_START, type ScalarNode } from '../source/node.ts';
 import { normalizeValueOfKind, trimQuotesAndSeparators } from './value-kinds.ts';
 
 /** A value of cluster.yaml as plain data. */

@@ -1,8 +1,8 @@
 import { maskSecrets } from '../diagnostics/mask-secrets.ts';
-import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
+import { replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { isSafeVariableName } from '../rules/secret-variables.ts';
-import { describeCharacter } from '../source/character-name.ts';
-import { lineNumberAt, type Span } from '../source/span.ts';
+import { describeCharacter } from '../source/file-characters.ts';
+import { lineNumberAt, type Span } from '../source/node.ts';
 import type { ValueSpellingFix } from './clean-form.ts';
 
 const COLUMNS = 80;

@@ -3,9 +3,8 @@ import { hashDeclaredConfigPerHost } from '../emit/declared-digests.ts';
 import { type ClusterYamlReadResult, readCluster } from '../read.ts';
 import { expandAddressRange } from '../rules/addresses.ts';
 import { decodeClusterFile } from '../source/decode.ts';
-import { childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
+import { applyEdits, childNode, listItems, type TextEdit, textValue, type YamlNode } from '../source/node.ts';
 import { parseClusterYaml } from '../source/parse.ts';
-import { applyEdits, type TextEdit } from '../source/span.ts';
 import type { ValueSpellingFix } from './clean-form.ts';
 
 /** One pass of formatting: its input text, and the edits to it in the order of the text. */

@@ -2,8 +2,7 @@
 
 import { Document, isPair, isScalar, parseDocument, type Scalar, visit } from 'yaml';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
-import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
-import { abbreviateList, plural } from '../diagnostics/wording.ts';
+import { abbreviateList, plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { canonicalJson } from '../emit/declared-digests.ts';
 import { formatClusterYamlWithoutVerifying } from '../forms/format.ts';
 import type { Cluster } from '../model/cluster.ts';
@@ -12,7 +11,7 @@ import { readCluster } from '../read.ts';
 import { RECOMMENDED_RELEASE } from '../releases/release-table.ts';
 import { holdsSecret, suggestEnvName } from '../rules/secret-detection.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
-import { lineNumberAt } from '../source/span.ts';
+import { lineNumberAt } from '../source/node.ts';
 import { asPlainMapping, isPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
 
 /** Where the import found a machine's FE, BE and CN, as text for the user, such as `group fe` or `SHOW BACKENDS`. */

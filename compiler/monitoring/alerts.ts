@@ -1,8 +1,39 @@
 import { type BackupSettings, backupOverdueSeconds } from '../contract/cluster-json.ts';
 import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import type { Cluster } from '../model/cluster.ts';
-import { BACKUP_TIME_METRICS } from './backup-times.ts';
-import { seriesSelector } from './promql.ts';
+import { seriesSelector } from './prometheus.ts';
+
+/**
+ * The metrics for the start of the last good backup, and of the last one that passed a test restore, in Unix seconds.
+ */
+export const BACKUP_TIME_METRICS = {
+  last: 'starrocks_last_backup_timestamp_seconds',
+  proven: 'starrocks_last_proven_backup_timestamp_seconds',
+  /** Exists only while the newest backup is incomplete or damaged. */
+  flawed: 'starrocks_incomplete_backup_timestamp_seconds',
+} as const;
+
+type Times = Readonly<Partial<Record<keyof typeof BACKUP_TIME_METRICS, Date | null>>>;
+
+/**
+ * Returns backups.yml, which each backup writes next to alerts.yml. Its recording rules return the backup times as
+ * constants, so Prometheus gets them from a file that it reads anyway, and still has them after a restart.
+ */
+export function renderBackupTimeRules(cluster: string, times: Times): string {
+  const rules = (['last', 'proven', 'flawed'] as const).flatMap(kind => {
+    const time = times[kind] ?? null;
+    return time === null
+      ? []
+      : `      - record: ${BACKUP_TIME_METRICS[kind]}
+        expr: vector(${Math.floor(time.getTime() / 1000)})
+        labels: { cluster: ${JSON.stringify(cluster)} }
+`;
+  });
+  return `# Written by each backup.
+groups:
+  - name: ${JSON.stringify(`starrocks-${cluster}-backups`)}
+    rules:${rules.length === 0 ? ' []\n' : `\n${rules.join('')}`}`;
+}
 
 const HEADER = `# ${GENERATED_NOTICE}
 # severity "critical": somebody must act now. "warning": today.

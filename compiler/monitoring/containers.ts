@@ -13,10 +13,9 @@ import {
 import { embeddedFileMounts, GENERATED_NOTICE, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Cluster, ContainerFile, Host, MonitoringSettings } from '../model/cluster.ts';
 import { renderAlertRules } from './alerts.ts';
-import { nodesDashboard } from './nodes-dashboard.ts';
-import { overviewDashboard } from './overview-dashboard.ts';
+import { nodesDashboard, overviewDashboard } from './dashboards.ts';
 import { prometheusConfig, prometheusTargets } from './prometheus.ts';
-import { auxiliaryServiceName, monitoringKinds } from './tool-kinds.ts';
+import { auxiliaryServiceName, monitoringKinds } from './service-kinds.ts';
 
 /** Returns the services of Prometheus, Alertmanager and Grafana; none except on the monitoring host. */
 export function monitoringServices({ address, monitoring }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {

@@ -3,6 +3,20 @@ import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import { beServiceName } from '../emit/service-folders.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 
+/** Quotes a text for PromQL. Grafana would fill in a bare `$name` within it. */
+const quoted = (text: string): string => JSON.stringify(text).replaceAll('$', '\\x24');
+
+/**
+ * Renders a metric with its labels, for example `up{cluster="analytics", host="10.0.0.1"}`.
+ * @param matchers further conditions in PromQL, for example `host=~"10.*"`
+ */
+export const seriesSelector = (
+  metric: string,
+  labels: Readonly<Record<string, string>>,
+  matchers: readonly string[] = [],
+): string =>
+  `${metric}{${[...Object.entries(labels).map(([name, value]) => `${name}=${quoted(value)}`), ...matchers].join(', ')}}`;
+
 const BY_HAND = `# To try it: prometheus --config.file=prometheus.yml
 # For a Prometheus that runs already, copy the job and the rule file into its configuration, with absolute paths.
 `;

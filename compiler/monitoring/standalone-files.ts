@@ -1,7 +1,6 @@
 import type { Cluster } from '../model/cluster.ts';
 import { renderAlertRules } from './alerts.ts';
-import { nodesDashboard } from './nodes-dashboard.ts';
-import { overviewDashboard } from './overview-dashboard.ts';
+import { nodesDashboard, overviewDashboard } from './dashboards.ts';
 import { prometheusConfig, prometheusTargets } from './prometheus.ts';
 
 /** The files for Prometheus and Grafana, below generated/. No machine of the cluster gets them. */

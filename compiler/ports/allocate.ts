@@ -1,9 +1,9 @@
 import type { BeIndex } from '../contract/cluster-json.ts';
-import { jsonField, jsonList } from '../contract/unchecked-json.ts';
+import { jsonField, jsonList } from '../contract/read-cluster-json.ts';
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
-import { capitalize } from '../diagnostics/wording.ts';
+import { capitalize } from '../diagnostics/message-text.ts';
 import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
-import type { Located, Span } from '../source/span.ts';
+import type { Located, Span } from '../source/node.ts';
 import {
   type BePortName,
   beDisplayName,

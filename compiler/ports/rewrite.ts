@@ -2,7 +2,7 @@ import { isMap, isPair, isScalar, isSeq, type Node, type Pair, parseDocument, ty
 import type { BeIndex } from '../contract/cluster-json.ts';
 import { legacyPortName } from '../rules/renamed-keys.ts';
 import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
-import { applyEdits, type TextEdit } from '../source/span.ts';
+import { applyEdits, type TextEdit } from '../source/node.ts';
 
 /** Ports to write into cluster.yaml: those of all FEs, and those of BE instances. */
 export interface PortsToWrite {

@@ -1,7 +1,6 @@
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { findReleaseSeries } from './compare.ts';
 import options from './jvm-options.json' with { type: 'json' };
-import { RELEASE_SERIES } from './release-table.ts';
+import { findReleaseSeries, RELEASE_SERIES } from './release-table.ts';
 
 /** Returns the major version of the JDK in the images of a release. A series newer than the table has the newest. */
 export const javaVersionOf = (release: string): number =>

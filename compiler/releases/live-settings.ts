@@ -1,6 +1,6 @@
-import { seriesOf } from './compare.ts';
-import { feDefault } from './fe-default.ts';
+import { feDefault } from './known-settings.ts';
 import table from './live-settings.json' with { type: 'json' };
+import { seriesOf } from './release-table.ts';
 
 /*
  * Settings of fe.conf and be.conf that StarRocks accepts while it runs, by series (`mutable` in Config.java of 3.3 to

@@ -1,10 +1,13 @@
-import { compareReleases, findReleaseSeries, isAtLeast, seriesOf } from './compare.ts';
 import {
+  compareReleases,
   DOWNGRADE_LIMITS,
   type DowngradeLimit,
+  findReleaseSeries,
   IRREVERSIBLE_SETTINGS,
   type IrreversibleSetting,
+  isAtLeast,
   RELEASE_SERIES,
+  seriesOf,
   UPGRADE_PREREQUISITES,
 } from './release-table.ts';
 

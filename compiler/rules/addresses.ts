@@ -8,8 +8,8 @@ import {
   splitPort,
 } from '../contract/address.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import type { Located, Span } from '../source/span.ts';
-import type { UnvalidatedCluster, UnvalidatedHost } from './draft.ts';
+import type { Located, Span } from '../source/node.ts';
+import type { UnvalidatedCluster, UnvalidatedHost } from './unvalidated-cluster.ts';
 
 /**
  * Checks that each address is the IP address or the name of a machine and occurs once, because it is the identity of a

@@ -10,7 +10,7 @@ import {
   hasS3Keys,
   NO_REGION_OR_ENDPOINT,
 } from './bucket.ts';
-import type { UnvalidatedCluster } from './draft.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 export function backupSettingsOf({ backup }: UnvalidatedCluster): BackupSettings | null {
   if (backup === undefined) return null;

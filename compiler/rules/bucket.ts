@@ -3,7 +3,7 @@ import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnost
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
 import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
-import type { Located } from '../source/span.ts';
+import type { Located } from '../source/node.ts';
 import { isSurelySecret, plaintextSecretFinding, suggestEnvName } from './secret-detection.ts';
 import { checkSecretReferences } from './secret-variables.ts';
 import { volumePropertyName } from './storage-conf.ts';

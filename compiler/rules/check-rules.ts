@@ -7,24 +7,22 @@ import { checkConfPaths, checkJavaPaths } from './conf-paths.ts';
 import { checkConfValues } from './conf-values.ts';
 import { checkContainerFiles } from './container-files.ts';
 import { checkContainerLimits, checkExtraHosts } from './container-options.ts';
-import type { UnvalidatedCluster } from './draft.ts';
 import { checkEnvironment } from './environment.ts';
 import { checkFolders } from './folders.ts';
-import { checkImages } from './images.ts';
+import { checkImages, checkVersion } from './images-and-version.ts';
 import { checkBracketedIpv6, checkIpv6 } from './ipv6.ts';
 import { checkJavaOptions } from './java-options.ts';
 import { checkLogLevel, checkLogRetention } from './logs.ts';
 import { checkMemory } from './memory.ts';
 import { checkMonitoring } from './monitoring.ts';
-import { checkPassword } from './password.ts';
 import { checkConfPorts, checkEphemeralPorts } from './ports.ts';
 import { checkProxy } from './proxy.ts';
-import { checkConfSecrets } from './secret-variables.ts';
+import { checkConfSecrets, checkPassword } from './secret-variables.ts';
 import { checkSharedData } from './shared-data.ts';
 import { checkSsh } from './ssh.ts';
 import { checkFollowers, checkMasterHost, checkReplication, checkServices } from './topology.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 import { checkValueCharacters } from './value-characters.ts';
-import { checkVersion } from './version.ts';
 
 const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = [
   checkHostAddresses,

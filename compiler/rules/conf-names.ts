@@ -1,6 +1,5 @@
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { isAtLeast, seriesOf } from '../releases/compare.ts';
 import {
   type ConfFile,
   knownConfKeys,
@@ -8,11 +7,11 @@ import {
   NON_GLOBAL_VARIABLES,
   sessionVariables,
 } from '../releases/known-settings.ts';
-import { IRREVERSIBLE_SETTINGS } from '../releases/release-table.ts';
+import { IRREVERSIBLE_SETTINGS, isAtLeast, seriesOf } from '../releases/release-table.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
 import { isCompilerOwnedKey, whyConfKeyIsForbidden } from './conf.ts';
-import type { UnvalidatedCluster } from './draft.ts';
 import { isStorageKey } from './storage-conf.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Warns of lines that belong elsewhere or are misspelt: StarRocks ignores every key that it does not know. */
 export const checkConfNames = ({ hosts, variables }: UnvalidatedCluster): ClusterYamlFinding[] => [

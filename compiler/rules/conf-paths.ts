@@ -1,12 +1,12 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
-import { isFeDefault } from '../releases/fe-default.ts';
+import { isFeDefault } from '../releases/known-settings.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
 import { containerConfFolder, containerFiles, isAllowedFileMount } from './container-files.ts';
-import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
+import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 type Kind = 'fe' | 'be';
 

@@ -4,8 +4,8 @@ import { type ConfValueKind, confValueKind, maxConfInteger } from '../releases/k
 import type { ConfMappingKind } from '../schema/keys.ts';
 import { type ConfLines, confValueText } from '../schema/settings.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
-import type { UnvalidatedCluster } from './draft.ts';
 import { parseSize } from './size.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** The result of checking a conf value. Both fields are absent if StarRocks reads the value as intended. */
 export interface ConfValueCheckResult {

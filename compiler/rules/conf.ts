@@ -2,16 +2,15 @@ import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnost
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { normalizeValueOfKind, parseBooleanWord } from '../forms/value-kinds.ts';
 import { bePortNames, fePortNames } from '../ports/names.ts';
-import { isAtLeast } from '../releases/compare.ts';
 import { type ConfFile, STRICT_BOOLEAN_KEYS } from '../releases/known-settings.ts';
+import { isAtLeast } from '../releases/release-table.ts';
 import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
-import type { YamlNode } from '../source/node.ts';
-import type { Span } from '../source/span.ts';
-import { setsSharedDataRunMode, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
+import type { Span, YamlNode } from '../source/node.ts';
 import { isReservedEnvName } from './environment.ts';
 import { hintForJavaOptsLine } from './java-options.ts';
 import { checkPlaintextConfSecrets, confSecrets } from './secret-detection.ts';
 import { checkStorageSecrets, hintToMigrateToSharedData, isStorageKey } from './storage-conf.ts';
+import { setsSharedDataRunMode, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
 
 /** Keys that the compiler writes itself, each with the hint for the user. */
 const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(

@@ -4,8 +4,8 @@ import { starRocksHome } from '../emit/service-folders.ts';
 import type { ContainerFile } from '../model/cluster.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
-import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
 import { fileTextHasSecret, plaintextSecretFinding } from './secret-detection.ts';
+import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 type Kind = 'fe' | 'be' | 'alertmanager';
 

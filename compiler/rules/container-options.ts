@@ -2,10 +2,9 @@ import { isHostName, isIpv4, shortIpv6 } from '../contract/address.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { confValueText } from '../schema/settings.ts';
-import { textValue } from '../source/node.ts';
-import type { Located } from '../source/span.ts';
+import { type Located, textValue } from '../source/node.ts';
 import { correctAddressTypo } from './addresses.ts';
-import { checkEachHost, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
+import { checkEachHost, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
 
 /**
  * Refuses CPU sets, users and limits that are well-formed, but with which the container or its node would not start.

@@ -1,7 +1,7 @@
 import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import type { ConfLines } from '../schema/settings.ts';
-import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
 import { checkPlaintextEnvSecrets, envSecrets } from './secret-detection.ts';
+import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** The keys of cluster.yaml that hold environment variables. */
 type Owner = `${'fe' | 'be'}_${'env' | 'secrets'}`;

@@ -3,10 +3,15 @@ import type { BeIndex } from '../contract/cluster-json.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { beFolderName, nodeStateBackupFolder } from '../emit/service-folders.ts';
 import { beDisplayName } from '../ports/names.ts';
-import type { Located, Span } from '../source/span.ts';
+import type { Located, Span } from '../source/node.ts';
 import { isLoopback } from './addresses.ts';
-import { checkEachHost, hostMessagePrefix, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
 import { parseSizeWithSourceSpan } from './size.ts';
+import {
+  checkEachHost,
+  hostMessagePrefix,
+  type UnvalidatedCluster,
+  type UnvalidatedHost,
+} from './unvalidated-cluster.ts';
 
 type FolderName = keyof UnvalidatedHost['folders'];
 

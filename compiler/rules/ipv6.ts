@@ -1,9 +1,9 @@
 import { isIpv6, shortIpv6 } from '../contract/address.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import { isAtLeast, isRelease } from '../releases/compare.ts';
+import { isAtLeast, isRelease } from '../releases/release-table.ts';
 import { childNode, listItems, textValue } from '../source/node.ts';
 import { isMachineAddress } from './addresses.ts';
-import type { UnvalidatedCluster } from './draft.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** The first release with IPv6 (StarRocks' manual, deployment/deploy_manually.md). */
 const IPV6_SINCE = '3.3.0';

@@ -1,16 +1,15 @@
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
-import { joinWithAnd } from '../diagnostics/wording.ts';
+import { joinWithAnd } from '../diagnostics/message-text.ts';
 import { renderBeConf, renderFeConf, splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import { parseAsSchemaValue } from '../forms/clean-value.ts';
-import { isRelease, seriesOf } from '../releases/compare.ts';
 import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '../releases/java.ts';
+import { isRelease, seriesOf } from '../releases/release-table.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
-import { textValue } from '../source/node.ts';
-import type { Located } from '../source/span.ts';
-import type { UnvalidatedCluster, UnvalidatedHost } from './draft.ts';
+import { type Located, textValue } from '../source/node.ts';
 import { isJvmOptionsVariable } from './environment.ts';
 import { secretProperties } from './secret-detection.ts';
+import type { UnvalidatedCluster, UnvalidatedHost } from './unvalidated-cluster.ts';
 
 type Kind = 'fe' | 'be';
 

@@ -1,6 +1,6 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
-import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
+import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** The log levels of an FE and of a BE (Log4jConfig.java, logconfig.cpp). Neither starts with any other level. */
 const FE_LOG_LEVELS = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL'];

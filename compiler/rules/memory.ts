@@ -1,9 +1,14 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { beDisplayName } from '../ports/names.ts';
-import type { Located } from '../source/span.ts';
-import { checkEachHost, hostMessagePrefix, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
+import type { Located } from '../source/node.ts';
 import { gibibyte, mebibyte, parsePercentage, parseSize, parseSizeWithSourceSpan, renderSize } from './size.ts';
+import {
+  checkEachHost,
+  hostMessagePrefix,
+  type UnvalidatedCluster,
+  type UnvalidatedHost,
+} from './unvalidated-cluster.ts';
 
 /** The memory of a machine, divided among its services. */
 export interface MemoryPlan {

@@ -1,13 +1,12 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { MonitoringSettings } from '../model/cluster.ts';
-import { recordPerMonitoringTool } from '../monitoring/tool-kinds.ts';
+import { recordPerMonitoringTool } from '../monitoring/service-kinds.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults, type ConfLines } from '../schema/settings.ts';
-import { textValue } from '../source/node.ts';
-import type { Located } from '../source/span.ts';
+import { type Located, textValue } from '../source/node.ts';
 import { checkAddressIsListedInHosts } from './addresses.ts';
 import { checkFileEntries, containerFiles } from './container-files.ts';
-import type { UnvalidatedCluster } from './draft.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Returns the monitoring settings if this address is the monitoring host; otherwise null. */
 export function monitoringOnHost(address: string, draft: UnvalidatedCluster): MonitoringSettings | null {

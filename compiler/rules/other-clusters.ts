@@ -1,6 +1,6 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
-import { FILE_START, type Span } from '../source/span.ts';
+import { FILE_START, type Span } from '../source/node.ts';
 
 /** Another cluster of the same repository. */
 export interface OtherCluster {

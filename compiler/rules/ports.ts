@@ -2,9 +2,8 @@ import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts'
 import { bePortNames, EPHEMERAL_PORT_RANGE, fePortNames, isEphemeralPort } from '../ports/names.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import type { ConfLines } from '../schema/settings.ts';
-import { integerValue } from '../source/node.ts';
-import type { Located } from '../source/span.ts';
-import { checkEachHost, type UnvalidatedCluster } from './draft.ts';
+import { integerValue, type Located } from '../source/node.ts';
+import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Ports that StarRocks opens only if a conf file says so (Config.java, config.h), by their names there. */
 export type ConfPorts = Readonly<Record<string, Located<number>>>;

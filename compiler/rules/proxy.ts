@@ -3,9 +3,9 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { ClientProxy } from '../model/cluster.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';
-import type { Located } from '../source/span.ts';
+import type { Located } from '../source/node.ts';
 import { checkAddressIsListedInHosts, checkMachineAddress, isLoopback, isMachineAddress } from './addresses.ts';
-import type { UnvalidatedCluster } from './draft.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 const namedOn = (address: string, { clients }: UnvalidatedCluster): Located<string> | undefined =>
   clients?.hosts.find(host => host?.value === address);

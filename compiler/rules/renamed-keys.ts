@@ -1,6 +1,5 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import type { MapEntry, YamlNode } from '../source/node.ts';
-import type { Span } from '../source/span.ts';
+import type { MapEntry, Span, YamlNode } from '../source/node.ts';
 
 /** Corrects the file name `alertmanager.yaml`, because Alertmanager reads only `alertmanager.yml`. */
 const ofAlertmanager: ReadonlyMap<string, string> = new Map([['alertmanager.yaml', 'alertmanager.yml']]);

@@ -1,7 +1,7 @@
-import { jsonField } from '../contract/unchecked-json.ts';
+import { jsonField } from '../contract/read-cluster-json.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
-import type { Located, Span } from '../source/span.ts';
+import type { Located, Span } from '../source/node.ts';
 
 const secretName =
   /^(?!enable_).*(passwo?r?d|pwd|secret|(secret|access|shared|private|master)_key|(auth|sas)_token|_sk)$/i;

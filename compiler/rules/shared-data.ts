@@ -3,11 +3,10 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { bePortNames } from '../ports/names.ts';
-import { isAtLeast } from '../releases/compare.ts';
 import { FIRST_RELEASE_WITH_UNCHECKED_S3_PROPERTIES, S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
+import { isAtLeast } from '../releases/release-table.ts';
 import { confLinesAsRecord, confValueText } from '../schema/settings.ts';
-import { childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
-import type { Located } from '../source/span.ts';
+import { childNode, type Located, listItems, textValue, type YamlNode } from '../source/node.ts';
 import { hasNoAddressRanges } from './addresses.ts';
 import {
   BAD_PATH_SEGMENT_MESSAGE,
@@ -18,7 +17,6 @@ import {
   hasS3Keys,
   NO_REGION_OR_ENDPOINT,
 } from './bucket.ts';
-import type { UnvalidatedCluster } from './draft.ts';
 import type { ConfPorts } from './ports.ts';
 import {
   checkIgnoredObjectStorageConf,
@@ -26,6 +24,7 @@ import {
   storageConfLines,
   toSharedDataSetting,
 } from './storage-conf.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 type DraftSharedData = NonNullable<UnvalidatedCluster['shared_data']>;
 

@@ -1,4 +1,4 @@
-import type { Located } from '../source/span.ts';
+import type { Located } from '../source/node.ts';
 
 export const mebibyte = 2 ** 20;
 export const gibibyte = 2 ** 30;

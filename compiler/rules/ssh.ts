@@ -1,9 +1,9 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { HOST_SCHEMA } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';
-import type { Located, Span } from '../source/span.ts';
+import type { Located, Span } from '../source/node.ts';
 import { checkMalformedIpv4Server } from './addresses.ts';
-import type { UnvalidatedCluster } from './draft.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Refuses a truncated host key, which would later look as if a different machine answered. */
 const checkHostKey = (key: Located<string> | undefined): ClusterYamlFinding[] =>

@@ -3,11 +3,11 @@
  */
 
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import { plural } from '../diagnostics/wording.ts';
+import { plural } from '../diagnostics/message-text.ts';
 import { type PlainYamlValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
-import { setsSharedDataRunMode } from './draft.ts';
 import { holdsSecret, isSurelySecret, plaintextSecretFinding, suggestEnvName } from './secret-detection.ts';
+import { setsSharedDataRunMode } from './unvalidated-cluster.ts';
 
 /** Whether this is one of the fe.conf keys from which StarRocks can create a storage volume by itself. */
 export const isStorageKey = (key: string): boolean =>

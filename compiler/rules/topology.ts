@@ -1,9 +1,8 @@
-import type { DiagnosticCode } from '../diagnostics/code.ts';
-import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding, DiagnosticCode } from '../diagnostics/diagnostic.ts';
+import { plural } from '../diagnostics/message-text.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { plural } from '../diagnostics/wording.ts';
 import { addressKind, allAddressesValid, hasNoAddressRanges, isMachineAddress } from './addresses.ts';
-import { storageBackendsOfHost, type UnvalidatedCluster, type UnvalidatedHost } from './draft.ts';
+import { storageBackendsOfHost, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
 
 /** Checks that master_host is one of the hosts and has a follower, because an observer cannot found a cluster. */
 export function checkMasterHost({ master_host, hosts }: UnvalidatedCluster): ClusterYamlFinding[] {

@@ -1,9 +1,8 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { EMBEDDED_FILE_KEYS } from '../source/file-characters.ts';
-import type { YamlNode } from '../source/node.ts';
-import type { Span } from '../source/span.ts';
+import type { Span, YamlNode } from '../source/node.ts';
 import { whyConfKeyIsForbidden } from './conf.ts';
-import type { UnvalidatedCluster } from './draft.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 const dangerous = /[\p{Cc}$`"'\\]/u;
 

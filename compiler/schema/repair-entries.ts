@@ -8,9 +8,9 @@ import {
   mapEntryValues,
   mapListItems,
   type ScalarNode,
+  type Span,
   type YamlNode,
 } from '../source/node.ts';
-import type { Span } from '../source/span.ts';
 import schema from './keys.json' with { type: 'json' };
 import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from './keys.ts';
 import { guessFeRole, previewValue } from './suggestions.ts';

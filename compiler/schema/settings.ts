@@ -1,13 +1,15 @@
 import {
   booleanValue,
   childNode,
+  FILE_START,
   integerValue,
+  type Located,
   listItems,
   type MapNode,
+  type Span,
   textValue,
   type YamlNode,
 } from '../source/node.ts';
-import { FILE_START, type Located, type Span } from '../source/span.ts';
 import { resolveSchemaRef, type SchemaDefinitions, type SchemaNode, schemaTypes } from './keys.ts';
 
 /**

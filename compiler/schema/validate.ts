@@ -1,11 +1,9 @@
 import type { DefinedError, ValidateFunction } from 'ajv';
-import type { DiagnosticCode } from '../diagnostics/code.ts';
-import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding, DiagnosticCode } from '../diagnostics/diagnostic.ts';
+import { capitalize } from '../diagnostics/message-text.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { capitalize } from '../diagnostics/wording.ts';
 import { isNoneWord } from '../forms/clean-value.ts';
-import { childNode, listItems, toPlainData, type YamlNode } from '../source/node.ts';
-import type { Span } from '../source/span.ts';
+import { childNode, listItems, type Span, toPlainData, type YamlNode } from '../source/node.ts';
 import { REQUIRED_TOP_LEVEL_KEYS_HINT } from '../source/yaml-errors.ts';
 import { compileSchema } from './compile-schema.ts';
 import schema from './keys.json' with { type: 'json' };

@@ -1,5 +1,5 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import { FILE_START } from './span.ts';
+import { FILE_START } from './node.ts';
 
 const MAX_FILE_BYTES = 1024 * 1024;
 

@@ -1,12 +1,13 @@
 import { parseDocument } from 'yaml';
-import { describeCharacter, ZERO_WIDTH_CHARACTERS } from './character-name.ts';
 import {
+  describeCharacter,
   findNonAsciiCharacters,
   locateEnvVariableValues,
   locateInlineFileContents,
   type NonAsciiCharacter,
+  ZERO_WIDTH_CHARACTERS,
 } from './file-characters.ts';
-import { applyEdits, mapEditOffsets, mergeEditsDroppingOverlaps, type Span, type TextEdit } from './span.ts';
+import { applyEdits, mapEditOffsets, mergeEditsDroppingOverlaps, type Span, type TextEdit } from './node.ts';
 import { yamlTokens } from './tokens.ts';
 
 /** cluster.yaml after look-alike characters have been replaced. */

@@ -2,8 +2,7 @@ import { type Document, isAlias, isMap, isScalar, isSeq, type ParsedNode, parseA
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { checkFileCharacters } from './file-characters.ts';
 import { findLineMistake } from './line-mistakes.ts';
-import type { MapEntry, YamlNode } from './node.ts';
-import { FILE_START, type Span } from './span.ts';
+import { FILE_START, type MapEntry, type Span, type YamlNode } from './node.ts';
 import { yamlTokens } from './tokens.ts';
 import * as refusal from './yaml-errors.ts';
 

@@ -1,7 +1,7 @@
 import type { YAMLError } from 'yaml';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { findLineMistake } from './line-mistakes.ts';
-import { FILE_START, type Span } from './span.ts';
+import { FILE_START, type Span } from './node.ts';
 
 /** Messages for YAML that cluster.yaml does not allow. */
 

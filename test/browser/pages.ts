@@ -6,7 +6,7 @@ import { jobSummary } from '#deploy/report/job-summary.ts';
 import { toPlannedStepReport } from '#deploy/report/phases.ts';
 import { planComment } from '#deploy/report/plan-comment.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { selfUpdatePullRequestBody } from '#deploy/report/update-pull-request.ts';
+import { selfUpdatePullRequestBody } from '#deploy/report/self-update-pull-request.ts';
 import { sides, three, yaml } from '../unit/planner/review/sides.ts';
 import { report } from '../unit/report/sample.ts';
 

@@ -1,5 +1,10 @@
-import { compareReleases, isAtLeast } from '#compiler/releases/compare.ts';
-import { DOWNGRADE_LIMITS, OLDEST_TESTED_SERIES, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
+import {
+  compareReleases,
+  DOWNGRADE_LIMITS,
+  isAtLeast,
+  OLDEST_TESTED_SERIES,
+  RELEASE_SERIES,
+} from '#compiler/releases/release-table.ts';
 import { table } from './markdown-table.ts';
 
 /** Series that were tried, the newest first. */

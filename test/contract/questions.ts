@@ -12,7 +12,7 @@ import {
   HAS_ADMIN_ROLE_SQL,
   lowReplicaTablesStatement,
 } from '#deploy/remote/starrocks/survey-statements.ts';
-import { badReplicasStatement } from '#deploy/remote/starrocks/unhealthy-tablets.ts';
+import { badReplicasStatement } from '#deploy/remote/starrocks/table-replicas.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 
 /**

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import type { ProgressCallback } from '#deploy/run/contract.ts';
+import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { query, type Row } from '../faults/ask.ts';
 import type { CommandResult } from '../lab/lab.ts';

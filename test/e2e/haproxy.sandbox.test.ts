@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { haproxyFiles } from '#compiler/clients/haproxy.ts';
+import { haproxyFiles } from '#compiler/clients/proxy-services.ts';
 import { killGroup } from '../sandbox/docker/container.ts';
 import { independentTests } from '../story-runner.ts';
 import { cluster, host } from '../unit/compiler/back/sample.ts';

@@ -6,7 +6,7 @@ import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '#deploy/features/dispatch.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import type { ProgressCallback } from '#deploy/run/contract.ts';
+import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import { prepareRun, type RunInput } from '#deploy/run/prepare-run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 

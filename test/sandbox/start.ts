@@ -8,7 +8,7 @@ import { processArgsWithSwallowedNpmFlags } from '#compiler/command/npm-flags.ts
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { nodeTable } from '#deploy/report/node-table.ts';
-import { problemText } from '#deploy/report/note-log.ts';
+import { problemText } from '#deploy/report/note-renderers.ts';
 import { createLiveProgressView, createLogProgressView, type ProgressView } from '#deploy/report/progress.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { runResultSentence } from '#deploy/report/verdict.ts';

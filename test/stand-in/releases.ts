@@ -1,5 +1,4 @@
-import { seriesOf } from '#compiler/releases/compare.ts';
-import { DOWNGRADE_LIMITS, FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
+import { DOWNGRADE_LIMITS, FIRST_RELEASE_BY_FEATURE, seriesOf } from '#compiler/releases/release-table.ts';
 import { isAtLeast } from './process/release.ts';
 
 /**

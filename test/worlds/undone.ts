@@ -1,5 +1,5 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { removedServicesByHost } from '#deploy/planner/review/assumed-world.ts';
+import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { isBackendAt, nodeKey, type World } from '#deploy/planner/world/world.ts';
 
 /** Lists what is not as declared on the machines that can be observed. Tablets may take days to leave. */

@@ -1,5 +1,5 @@
-import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import { mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
+import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import type { ConfigAnswer, ConfigQuestion } from '../be/heartbeat-message.ts';
 import { scaled } from '../process/pace.ts';
 import { askJsonLines } from '../wire/json-lines.ts';

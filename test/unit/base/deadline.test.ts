@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, it } from 'vitest';
-import { withDeadline } from '#deploy/base/deadline.ts';
+import { withDeadline } from '#deploy/base/async-limits.ts';
 import { DeployError } from '#deploy/base/error.ts';
 
 const failure = (code: `E_${string}`) => () => new DeployError({ code, message: code, hint: '' });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { addClusterNameOption, runForClusters } from '#deploy/cli/choose-clusters.ts';
+import { addClusterNameOption, runForClusters } from '#deploy/cli/command-line.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
 
 let folder: string;

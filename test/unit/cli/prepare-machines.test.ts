@@ -3,7 +3,7 @@ import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { MachineChange } from '#deploy/planner/conditions/condition.ts';
 import type { ObservedMachine } from '#deploy/planner/world/world.ts';
-import type { ExaminedMachine, MachineCheckResults } from '#deploy/run/examine.ts';
+import type { ExaminedMachine, MachineCheckResults } from '#deploy/run/machine-examiner.ts';
 import { examined, wellMachine } from '../planner/conditions/examined.ts';
 import { atTerminal } from './terminal.ts';
 

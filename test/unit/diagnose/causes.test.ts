@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
-import { timedOutAnswer } from '#deploy/planner/world/liveness.ts';
+import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
 import { type FrontendRow, knownValue, type ObservedMachine, unknownWithReason } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../planner/plan/worlds.ts';
 import { FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';

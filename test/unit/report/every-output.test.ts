@@ -7,7 +7,7 @@ import { DeployError } from '#deploy/base/error.ts';
 import { type NodeStatement, nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
 import { auditRecord, auditRecordText } from '#deploy/report/audit-record.ts';
 import { checkAnnotations, checkSummary } from '#deploy/report/check-summary.ts';
-import { problemText } from '#deploy/report/note-log.ts';
+import { problemText } from '#deploy/report/note-renderers.ts';
 import { createLiveProgressView, createLogProgressView } from '#deploy/report/progress.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { reportJson } from '#deploy/report/run-report.ts';

@@ -2,9 +2,14 @@ import { describe, expect, it } from 'vitest';
 import type { Problem } from '#deploy/base/error.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { mergedProblemNotes, newNote, postponedChangeNotes } from '#deploy/report/note.ts';
-import { renderNoteForLog } from '#deploy/report/note-log.ts';
-import { noteAsAlertBoxLine, noteAsListItem, noteAsParagraphs } from '#deploy/report/note-markdown.ts';
-import { fitNotesToScreen, renderNoteForTerminal } from '#deploy/report/note-screen.ts';
+import {
+  fitNotesToScreen,
+  noteAsAlertBoxLine,
+  noteAsListItem,
+  noteAsParagraphs,
+  renderNoteForLog,
+  renderNoteForTerminal,
+} from '#deploy/report/note-renderers.ts';
 import { report } from './sample.ts';
 
 const hosts = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);

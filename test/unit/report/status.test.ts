@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { timedOutAnswer } from '#deploy/planner/world/liveness.ts';
+import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
 import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { cluster, deployed, emptyWorld, stopped } from '../planner/plan/worlds.ts';

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Operation } from '#deploy/planner/world/operation.ts';
 import { BACKEND_PROBE_SQL } from '#deploy/remote/starrocks/probe-statements.ts';
 import { ClientProbes } from '#deploy/run/client-probes.ts';
-import type { FleetOperations } from '#deploy/run/contract.ts';
+import type { FleetOperations } from '#deploy/run/converge-types.ts';
 import { cluster, deployed } from '../planner/plan/worlds.ts';
 import { type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';
 

@@ -6,8 +6,8 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
 import { type Container, knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
-import type { FleetOperations, ProgressCallback } from '#deploy/run/contract.ts';
 import { converge } from '#deploy/run/converge.ts';
+import type { FleetOperations, ProgressCallback } from '#deploy/run/converge-types.ts';
 import {
   becomes,
   cluster,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { probesForDiagnosis } from '#deploy/diagnose/evidence.ts';
-import type { ClusterMachines } from '#deploy/run/fleet.ts';
+import type { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { diagnoseRun } from '#deploy/run/probe-machines.ts';
 import { newRunState, type RunOptions } from '#deploy/run/run-state.ts';
 import { desired, FE, worldWith } from '../diagnose/sick.ts';

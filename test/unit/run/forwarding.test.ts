@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { cluster } from '../planner/plan/worlds.ts';
 import { describeWithSshd, Sshds } from '../remote/ssh/sshd.ts';
 import { runOptions } from './run-options.ts';

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { countJobsInMetrics } from '#deploy/remote/starrocks/running-jobs.ts';
-import { RunningJobWaiter } from '#deploy/run/job-waits.ts';
+import { RunningJobWaiter } from '#deploy/run/waits.ts';
 import { cluster, deployed, everything, meets } from '../planner/plan/worlds.ts';
 
 const none = new Map<string, number>();

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
 import { MachineSessions } from '#deploy/remote/machine/sessions.ts';
-import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { cluster } from '../planner/plan/worlds.ts';
 import { problemOf } from '../problem-of.ts';
 import { runOptions } from './run-options.ts';

@@ -7,7 +7,7 @@ import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { failsWorkflowJob, hasChanges, runResultSentence } from '#deploy/report/verdict.ts';
-import type { StepRecord } from '#deploy/run/contract.ts';
+import type { StepRecord } from '#deploy/run/converge-types.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState, type RunState } from '#deploy/run/run-state.ts';
 import { cluster, deployed, everything, meets, withMachine } from '../planner/plan/worlds.ts';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { errorHeadline } from '#deploy/remote/starrocks/sql-failure.ts';
 import type { TestWriteMethod } from '#deploy/remote/starrocks/write-check-tables.ts';
-import { dropLeftoverTestRows, TestRowWriter } from '#deploy/run/row-writer.ts';
+import { dropLeftoverTestRows, TestRowWriter } from '#deploy/run/simulate-clients.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../remote/starrocks/fake-fe.ts';
 import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../remote/starrocks/fake-loads.ts';
 

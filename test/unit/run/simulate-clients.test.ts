@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { WriteProbeRowCounts } from '#deploy/planner/verify/interruption.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
-import type { ClusterMachines } from '#deploy/run/fleet.ts';
+import type { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import { type SimulatedClients, startSimulatedClients, stopSimulatedClients } from '#deploy/run/simulate-clients.ts';
 import { cluster, deployed } from '../planner/plan/worlds.ts';

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { basename } from 'node:path';
 import { expect, it } from 'vitest';
-import { keepalivedFiles } from '#compiler/clients/keepalived.ts';
+import { keepalivedFiles } from '#compiler/clients/proxy-services.ts';
 import { describeWith } from '../../e2e/with-programs.ts';
 import { describeInLab } from '../../lab/describe-in-lab.ts';
 import { host } from '../compiler/back/sample.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isFeDefault } from '#compiler/releases/fe-default.ts';
+import { isFeDefault } from '#compiler/releases/known-settings.ts';
 
 test.each([
   ['qe_max_connection', '4096', '4.1.8', true],

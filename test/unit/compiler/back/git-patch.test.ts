@@ -5,8 +5,12 @@ import { dirname, join, relative } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import type { EmittedFile } from '#compiler/emit/host-folder.ts';
-import { compareWithCompiled, filesOfLastCompile, type GeneratedFileOnDisk } from '#compiler/stale/difference.ts';
-import { gitPatch } from '#compiler/stale/render.ts';
+import {
+  compareWithCompiled,
+  filesOfLastCompile,
+  type GeneratedFileOnDisk,
+  gitPatch,
+} from '#compiler/stale/difference.ts';
 import { be, cluster, host } from './sample.ts';
 
 const folders: string[] = [];

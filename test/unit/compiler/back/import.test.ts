@@ -2,8 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
-import { parseEnvFile } from '#compiler/import/env-file.ts';
-import { type HostEnvFiles, importEnvFiles } from '#compiler/import/import-env-files.ts';
+import { type HostEnvFiles, importEnvFiles, parseEnvFile } from '#compiler/import/import-env-files.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
 import { be, cluster, fe, host } from './sample.ts';
 

@@ -5,8 +5,9 @@ import {
   type FileDifference,
   filesOfLastCompile,
   type GeneratedFileOnDisk,
+  renderStaleFiles,
+  renderWrittenFiles,
 } from '#compiler/stale/difference.ts';
-import { renderStaleFiles, renderWrittenFiles } from '#compiler/stale/render.ts';
 import { be, cluster, withHost } from './sample.ts';
 
 const before = emitCluster(cluster()).files;

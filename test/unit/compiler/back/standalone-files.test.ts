@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import type { Cluster } from '#compiler/model/cluster.ts';
-import { seriesSelector } from '#compiler/monitoring/promql.ts';
+import { seriesSelector } from '#compiler/monitoring/prometheus.ts';
 import { MONITORING_PATHS, standaloneMonitoringFiles } from '#compiler/monitoring/standalone-files.ts';
 import { be, cluster, fe, host, randomCluster } from './sample.ts';
 

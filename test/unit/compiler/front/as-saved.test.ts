@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { summarizeSpellingFixes } from '#compiler/forms/describe-changes.ts';
 import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
-import { describeCharacter } from '#compiler/source/character-name.ts';
+import { describeCharacter } from '#compiler/source/file-characters.ts';
 import { diagnose, three, withLine } from './diagnose.ts';
 import { read } from './reading.ts';
 

@@ -10,7 +10,7 @@ import {
   schemaKeys,
 } from '#compiler/schema/keys.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
-import { simulateClusterAtBaseCommit } from '#deploy/planner/review/assumed-world.ts';
+import { simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { changeOf, type Edited, edit, editsOf, holdsOnly, named, PLAIN, TRIED } from './edits.ts';

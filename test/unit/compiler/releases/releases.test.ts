@@ -1,16 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import {
   compareReleases,
-  isAtLeast,
-  releaseOfImage,
-  releaseWithoutBuild,
-  seriesOf,
-} from '#compiler/releases/compare.ts';
-import {
   DOWNGRADE_LIMITS,
+  isAtLeast,
   OLDEST_TESTED_SERIES,
   RECOMMENDED_RELEASE,
   RELEASE_SERIES,
+  releaseOfImage,
+  releaseWithoutBuild,
+  seriesOf,
   UNUSABLE_RELEASES,
   UPGRADE_PREREQUISITES,
 } from '#compiler/releases/release-table.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Verb } from '#deploy/base/verbs.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
-import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
 import { clusterWithBucket, nobody, optionsOf, run } from './cluster-with-bucket.ts';

@@ -15,10 +15,14 @@ import {
   readRoutineLoads,
   recreateRoutineLoadInstructions,
 } from '#deploy/features/backup/definitions/routine-loads.ts';
-import { executeSqlChangesWithRetry, type SqlChange } from '#deploy/features/backup/definitions/send-changes.ts';
-import { readPartitionExpiry, showCreateTable } from '#deploy/features/backup/definitions/table-settings.ts';
+import { executeSqlChangesWithRetry, type SqlChange } from '#deploy/features/backup/definitions/sql-changes.ts';
+import {
+  createViewSqlChange,
+  hasHiddenPassword,
+  readPartitionExpiry,
+  showCreateTable,
+} from '#deploy/features/backup/definitions/tables-and-views.ts';
 import { readGlobalVariableValues, readNonDefaultVariables } from '#deploy/features/backup/definitions/variables.ts';
-import { createViewSqlChange, hasHiddenPassword } from '#deploy/features/backup/definitions/views.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
 

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
-import type { Backup } from '#deploy/features/backup/starrocks/manifest.ts';
-import { markBackupsOfOtherClusters } from '#deploy/features/backup/starrocks/own-backups.ts';
-import { parseExternalBackupSource } from '#deploy/remote/repository/other-backups.ts';
-import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { type Backup, markBackupsOfOtherClusters } from '#deploy/features/backup/starrocks/manifest.ts';
+import { parseExternalBackupSource } from '#deploy/remote/repository/external-backups.ts';
+import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import {
   clusterWithBucket,
   desired,

@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
-import { runTestRestore } from '#deploy/features/backup/prove-backup.ts';
-import { isTestRestoreDatabase } from '#deploy/features/backup/starrocks/proof-database.ts';
-import { chooseSamplePartitions, type SamplePartition } from '#deploy/features/backup/starrocks/proof-sample.ts';
-import type { ProgressCallback } from '#deploy/run/contract.ts';
+import {
+  chooseSamplePartitions,
+  isTestRestoreDatabase,
+  type SamplePartition,
+} from '#deploy/features/backup/starrocks/test-restore-data.ts';
+import { runTestRestore } from '#deploy/features/backup/test-restore.ts';
+import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import {
   bucketFor,
   clusterWithBucket,

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { BackupManifest } from '#deploy/features/backup/starrocks/manifest.ts';
+import { compareRowCountsWithBackup } from '#deploy/features/backup/starrocks/partitions.ts';
 import {
   originalNameOfRestoredCopy,
   parseRestoreScope,
   planRestoreToOriginalNames,
   resolveRestoreNameConflicts,
 } from '#deploy/features/backup/starrocks/restore-plan.ts';
-import { compareRowCountsWithBackup } from '#deploy/features/backup/starrocks/row-counts.ts';
 
 const copied = (...tables: readonly string[]) => ({ snapshot: 's', timestamp: 't', as_of: '', tables });
 const manifest: BackupManifest = {

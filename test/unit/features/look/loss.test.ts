@@ -2,8 +2,7 @@ import { expect, test } from 'vitest';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
 import { type BackendRow, knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
-import { membersByMachine } from '#deploy/report/cluster-members.ts';
-import { impactIfMachineFails } from '#deploy/report/machine-states.ts';
+import { impactIfMachineFails, membersByMachine } from '#deploy/report/machine-states.ts';
 import type { MachineFailureImpact } from '#deploy/report/machine-table.ts';
 import { backend, cluster, frontend } from './seen.ts';
 

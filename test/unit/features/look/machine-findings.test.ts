@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { machineFindings } from '#deploy/features/look/machine-findings.ts';
 import { knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
-import type { MachineInventory, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
+import type { MachineInventory, RunningNode } from '#deploy/remote/machine/inventory-types.ts';
 import { node } from './seen.ts';
 
 const fe = (more: Partial<RunningNode> = {}): RunningNode =>

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
-import { assessCluster } from '#deploy/features/look/assessment.ts';
-import { renderClusterAssessment } from '#deploy/features/look/page.ts';
+import { assessCluster, renderClusterAssessment } from '#deploy/features/look/assessment.ts';
 import { knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
-import type { MachineInventory, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
+import type { MachineInventory, RunningNode } from '#deploy/remote/machine/inventory-types.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { textWidth } from '#deploy/report/terminal-text.ts';
 import { backend, cluster, frontend } from './seen.ts';

@@ -1,5 +1,5 @@
 import { type BackendRow, type FrontendRow, knownValue } from '#deploy/planner/world/world.ts';
-import type { InventoryContainer, RunningNode } from '#deploy/remote/machine/machine-seen.ts';
+import type { InventoryContainer, RunningNode } from '#deploy/remote/machine/inventory-types.ts';
 import type { ClusterSurvey, StorageDisk } from '#deploy/remote/starrocks/survey-types.ts';
 
 export const frontend = (host: string, more: Partial<FrontendRow> = {}): FrontendRow => ({

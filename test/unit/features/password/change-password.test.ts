@@ -5,7 +5,7 @@ import { type PasswordChangeRequest, runPasswordChange } from '#deploy/features/
 import type { MachineSession } from '#deploy/remote/machine/session.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/remote/starrocks/live-cluster.ts';
-import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { formsOf } from '../../../e2e/secret-forms.ts';
 import { cluster, deployed, emptyMachine } from '../../planner/plan/worlds.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';

@@ -3,7 +3,7 @@ import { CONTAINER_CHANGES, type ReleaseChangeNeedingNewContainer } from '#compi
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-to-change.ts';
+import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
 import { Compiled } from '../world/compiled.ts';
 
 const changes = CONTAINER_CHANGES as ReleaseChangeNeedingNewContainer[];

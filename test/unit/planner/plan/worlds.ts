@@ -6,7 +6,7 @@ import type {
   FeService,
 } from '#compiler/contract/cluster-json.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
-import { removedServicesByHost } from '#deploy/planner/review/assumed-world.ts';
+import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { emptyObservedMachine, worldOfEmptyMachines } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';

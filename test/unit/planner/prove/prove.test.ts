@@ -4,7 +4,7 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates, provePlan } from '#deploy/planner/prove/prove.ts';
 import { newBackendRow, newFrontendRow } from '#deploy/planner/world/build-world.ts';
-import { SQL_RECONCILERS_BY_ACTION } from '#deploy/planner/world/by-sql/table.ts';
+import { SQL_RECONCILERS_BY_ACTION } from '#deploy/planner/world/by-sql/reconcilers.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import { IPV4_MAPPED_PREFIX, unknownWithReason, type World } from '#deploy/planner/world/world.ts';

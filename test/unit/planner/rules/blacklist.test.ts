@@ -11,7 +11,7 @@ import { buildView, initialRunProgress, type RunRequest } from '#deploy/planner/
 import { type Operation, worldAfterOperations } from '#deploy/planner/world/operation.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
-import type { StepRecord } from '#deploy/run/contract.ts';
+import type { StepRecord } from '#deploy/run/converge-types.ts';
 import { withoutBlacklistRemovalSteps } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
 import {

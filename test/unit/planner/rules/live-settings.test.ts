@@ -7,7 +7,7 @@ import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { FULL_DEPLOY, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-to-change.ts';
+import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
 import { plannedSteps, withContainer } from '../plan/worlds.ts';
 import { Compiled } from '../world/compiled.ts';
 

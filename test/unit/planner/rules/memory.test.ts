@@ -4,7 +4,7 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { reviewChange } from '#deploy/planner/review/review.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { Container, World } from '#deploy/planner/world/world.ts';
-import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-to-change.ts';
+import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
 import { everything, withContainer } from '../plan/worlds.ts';
 import { sides, three, yaml } from '../review/sides.ts';
 import { Compiled } from '../world/compiled.ts';

@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
-import { manuallyChangedSettingWarnings, unreadableSettingDeviations } from '#deploy/planner/verify/settings.ts';
+import {
+  manuallyChangedSettingWarnings,
+  unreadableSettingDeviations,
+} from '#deploy/planner/verify/service-deviations.ts';
 import { FULL_DEPLOY, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { findSettingDrift, type RunningSetting } from '#deploy/planner/world/setting-drift.ts';
 import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
-import {
-  desiredAndDeployedFileReaders,
-  diffSettingsAgainstMachines,
-} from '#deploy/remote/repository/settings-to-change.ts';
+import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
 import { Compiled } from '../world/compiled.ts';
 
 const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
-import { simulateClusterAtBaseCommit } from '#deploy/planner/review/assumed-world.ts';
-import { reviewChange } from '#deploy/planner/review/review.ts';
+import { reviewChange, simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';
 import { updateClusterRows } from '#deploy/planner/world/build-world.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import type { GlobalVariable, World } from '#deploy/planner/world/world.ts';

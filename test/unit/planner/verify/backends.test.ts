@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeDrainProgress } from '#deploy/planner/verify/backends.ts';
+import { describeDrainProgress } from '#deploy/planner/verify/service-deviations.ts';
 
 it.each([
   ['has just begun', 120, { tablets: 120, seconds: 0 }, ''],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { monitoringTableRows } from '#deploy/planner/verify/tools.ts';
+import { monitoringTableRows } from '#deploy/planner/verify/service-deviations.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { Container, World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, holding, silent, withContainer, withMachine } from '../plan/worlds.ts';

@@ -1,5 +1,5 @@
 import { DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
-import { simulateClusterAtBaseCommit } from '#deploy/planner/review/assumed-world.ts';
+import { simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';
 import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import type { DesiredState } from '#deploy/remote/repository/desired-state.ts';
 import { side, three } from '../review/sides.ts';

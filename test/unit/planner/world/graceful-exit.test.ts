@@ -3,8 +3,7 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { stopOperation } from '#deploy/planner/rules/rule.ts';
 import { buildView, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { withGracefulExit } from '#deploy/planner/world/graceful-exit.ts';
-import type { Operation } from '#deploy/planner/world/operation.ts';
+import { type Operation, withGracefulExit } from '#deploy/planner/world/operation.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-to-change.ts';
+import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
 import { Compiled } from './compiled.ts';
 
 const FE = '192.168.1.10/starrocks-fe';

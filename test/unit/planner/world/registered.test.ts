@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { statementWithRegisteredAddress, withBackendAddressesFromConfig } from '#deploy/planner/world/host-names.ts';
+import {
+  statementWithRegisteredAddress,
+  withBackendAddressesFromConfig,
+} from '#deploy/planner/world/unmatched-members.ts';
 import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, rowsOf, withRows } from '../plan/worlds.ts';
 

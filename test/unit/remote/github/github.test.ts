@@ -1,8 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
 import { createGitHubClient, type GitHub } from '#deploy/remote/github/client.ts';
-import { syncIssue } from '#deploy/remote/github/sync-issue.ts';
-import { upsertComment } from '#deploy/remote/github/upsert-comment.ts';
+import { syncIssue, upsertComment } from '#deploy/remote/github/comments-and-issues.ts';
 import { GitHubServer } from '../../../github/server.ts';
 
 let server: GitHubServer;

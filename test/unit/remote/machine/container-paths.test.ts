@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { isEquivalentSetting } from '#deploy/diagnose/hand-made/conf-differences.ts';
-import { containerDataFoldersOnHost } from '#deploy/remote/machine/container-paths.ts';
+import { isEquivalentSetting } from '#deploy/diagnose/container-differences.ts';
+import { containerDataFoldersOnHost } from '#deploy/remote/machine/docker-inspect.ts';
 
 test.each<[string, 'fe' | 'be', Record<string, string>, Record<string, string>, (string | null)[]]>([
   ['the usual mount', 'fe', {}, { '/opt/starrocks/fe/meta': '/srv/meta' }, ['/srv/meta']],

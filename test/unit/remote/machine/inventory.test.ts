@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { inventoryCommand, parseInventory } from '#deploy/remote/machine/inventory.ts';
-import type { MachineInventory } from '#deploy/remote/machine/machine-seen.ts';
+import type { MachineInventory } from '#deploy/remote/machine/inventory-types.ts';
 
 const ID = 'ab'.repeat(32);
 

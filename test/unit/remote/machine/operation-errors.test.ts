@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { operationError } from '#deploy/remote/machine/operation-errors.ts';
+import { operationError } from '#deploy/remote/machine/session.ts';
 import { Machine } from './machine.ts';
 
 const made = new Machine('dash', { folder: 'opt' });

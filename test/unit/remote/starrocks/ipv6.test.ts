@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isEquivalentSetting } from '#deploy/diagnose/hand-made/conf-differences.ts';
+import { isEquivalentSetting } from '#deploy/diagnose/container-differences.ts';
 import { parseResolvedNames, resolveNamesCommand } from '#deploy/remote/machine/connections.ts';
 import { addressSequenceForBeMove } from '#deploy/remote/starrocks/apply-statement.ts';
 import { nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';

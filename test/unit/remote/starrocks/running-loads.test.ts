@@ -4,7 +4,7 @@ import {
   type OpenTransactionIdsByDatabase,
   RunningLoadsWaiter,
   readOpenLoads,
-} from '#deploy/remote/starrocks/running-loads.ts';
+} from '#deploy/remote/starrocks/running-jobs.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
 
 /** Gives these answers, and then the last one again and again. */

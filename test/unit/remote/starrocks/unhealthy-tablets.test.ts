@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
-import { readTabletCloneError, readUnhealthyTablets } from '#deploy/remote/starrocks/unhealthy-tablets.ts';
+import { readTabletCloneError, readUnhealthyTablets } from '#deploy/remote/starrocks/table-replicas.ts';
 
 const replicas = (TabletId: string, failed: string) =>
   ['10001', '10002', '10003'].map(BackendId => ({

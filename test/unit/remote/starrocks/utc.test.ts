@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
-import { parseBackendRows, parseFrontendRows, type SqlRow } from '#deploy/remote/starrocks/rows.ts';
-import { rowsInUtc, zoneOffsetOf } from '#deploy/remote/starrocks/time-zones.ts';
+import {
+  parseBackendRows,
+  parseFrontendRows,
+  rowsInUtc,
+  type SqlRow,
+  zoneOffsetOf,
+} from '#deploy/remote/starrocks/rows.ts';
 import { transcript } from './transcript.ts';
 
 const HOUR = 3_600_000;

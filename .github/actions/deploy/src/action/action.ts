@@ -2,14 +2,16 @@ import { DeployError } from '../base/error.ts';
 import { VERB_NAMES, VERBS, type Verb } from '../base/verbs.ts';
 import { dispatchClusterCommand } from '../features/dispatch.ts';
 import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
+import { syncIssue } from '../remote/github/comments-and-issues.ts';
 import { NoReleaseError } from '../remote/github/release-assets.ts';
-import { syncIssue } from '../remote/github/sync-issue.ts';
+import { diffGeneratedFolder, type GeneratedFolderDiff } from '../remote/repository/check-generated.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { clusterListText, repositoryClusters } from '../remote/repository/repository-clusters.ts';
+import { checkAnnotations, checkSummary } from '../report/check-summary.ts';
 import { driftIssue, driftIssueHtmlMarker, driftRows } from '../report/drift-issue.ts';
 import { interruptionText } from '../report/interruption-text.ts';
 import { jobSummary } from '../report/job-summary.ts';
-import { problemText } from '../report/note-log.ts';
+import { problemText } from '../report/note-renderers.ts';
 import { createLogProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import type { RunReport } from '../report/run-report.ts';
@@ -18,8 +20,16 @@ import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.t
 import { encodeApproval } from '../run/approval.ts';
 import { destroyCommands } from '../run/destroy-commands.ts';
 import { trackProgress } from '../run/track-progress.ts';
-import { checkGeneratedFoldersInWorkflow } from './check.ts';
-import { clusterFromStepInputs, readHostsInput, readKnownHostsPathInput, runInputFromActionInputs } from './inputs.ts';
+import { clustersChangedSinceLastSuccess, hasBackupConfigured } from './changed-clusters.ts';
+import {
+  allClustersIfNoneSelected,
+  type ClusterFiles,
+  clusterFilesToProcess,
+  clusterFromStepInputs,
+  readHostsInput,
+  readKnownHostsPathInput,
+  runInputFromActionInputs,
+} from './inputs.ts';
 import {
   annotateJob,
   appendJobSummary,
@@ -27,14 +37,41 @@ import {
   failJob,
   invalidInputError,
   printToJobLog,
+  ReportFolder,
   secretInput,
   setOutputs,
   stepInput,
+  writeReportFiles,
 } from './job.ts';
-import { writeReportFiles } from './report-folder.ts';
 import { runReviewMode } from './review.ts';
-import { clustersChangedSinceLastSuccess, hasBackupConfigured } from './touched-clusters.ts';
-import { openSelfUpdatePullRequest } from './update-pull-request.ts';
+import { openSelfUpdatePullRequest } from './self-update.ts';
+
+/**
+ * Checks that the generated/ folder of each cluster is up to date with its cluster.yaml. Needs no secret or machine.
+ */
+async function checkGeneratedFoldersInWorkflow(): Promise<void> {
+  const folder = await ReportFolder.open('check');
+  const checked: GeneratedFolderDiff[] = [];
+  for (const cluster of clusterFilesToProcess(allClustersIfNoneSelected())) checked.push(await checkCluster(cluster));
+  const whole = checked.map(({ patch }) => patch).join('');
+  const patch = whole === '' ? '' : await folder.write('generated.patch', whole);
+  const changed = checked.some(isStale);
+  const outcome = changed || checked.some(isInvalid) ? 'failed' : 'converged';
+  setOutputs({ changed, outcome, patch, report: folder.path });
+}
+
+const isStale = ({ differences }: GeneratedFolderDiff): boolean => differences.length > 0;
+const isInvalid = ({ diagnostics }: GeneratedFolderDiff): boolean => diagnostics.some(one => one.severity === 'error');
+
+async function checkCluster({ file, generated }: ClusterFiles): Promise<GeneratedFolderDiff> {
+  const found = await diffGeneratedFolder(file, generated);
+  annotateJob(checkAnnotations(found, file));
+  await appendJobSummary(checkSummary(found, file, generated));
+  if (isInvalid(found)) failJob(`${file} has errors; see the annotations.`);
+  else if (isStale(found))
+    failJob(`${generated} is not what ${file} compiles to. Run \`npm run compile\` and commit it.`);
+  return found;
+}
 
 /** Runs this program as a step of a GitHub workflow: reads the step's inputs, and sets its outputs and job summary. */
 export async function runAsAction(): Promise<void> {

@@ -11,7 +11,7 @@ import {
   rethrowAsOutdatedCommentError,
   updateComment,
   upsertComment,
-} from '../remote/github/upsert-comment.ts';
+} from '../remote/github/comments-and-issues.ts';
 import { diffGeneratedFolder, readGeneratedTree } from '../remote/repository/check-generated.ts';
 import {
   baseOfPullRequestMergeCommit,
@@ -22,7 +22,7 @@ import {
 } from '../remote/repository/compare-commits.ts';
 import { parseKnownHosts } from '../remote/ssh/known-hosts.ts';
 import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
-import { problemText } from '../report/note-log.ts';
+import { problemText } from '../report/note-renderers.ts';
 import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
 import {
   allClustersIfNoneSelected,
@@ -36,11 +36,11 @@ import {
   emitWarningAnnotation,
   failJob,
   printToJobLog,
+  ReportFolder,
   secretInput,
   setOutputs,
   stepInput,
 } from './job.ts';
-import { ReportFolder } from './report-folder.ts';
 
 /** Shows what a pull request would do, without a login to any machine. */
 export async function runReviewMode(): Promise<void> {

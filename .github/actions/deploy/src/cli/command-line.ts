@@ -1,9 +1,18 @@
-import { Command } from 'commander';
+import { relative, resolve } from 'node:path';
+import { Command, type Option } from 'commander';
 import { tolerateClosedPipe } from '#compiler/command/command-io.ts';
+import { type ClusterLocation, clusterLocation, enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { processArgsWithSwallowedNpmFlags } from '#compiler/command/npm-flags.ts';
+import { DeployError } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
-import { addClusterNameOption, runForClusters } from './choose-clusters.ts';
-import { addCommand, GROUP_HEADINGS, runAndSetExitCode } from './command.ts';
+import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
+import {
+  checkClusterFolderName,
+  clusterListText,
+  clusterNamed,
+  repositoryClusters,
+} from '../remote/repository/repository-clusters.ts';
+import { addCommand, type CommandDefinition, GROUP_HEADINGS, runAndSetExitCode } from './command.ts';
 import { COMMANDS } from './command-list.ts';
 
 /** Runs the command that the arguments of this process name, and sets the exit code. */
@@ -24,4 +33,111 @@ export async function runCommandLine(): Promise<void> {
   for (const definition of COMMANDS) addCommand(program, definition);
   addClusterNameOption(program);
   await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program)));
+}
+
+/**
+ * The options that cannot be used with several clusters at once. For example, `--json` would print several documents,
+ * and `--follow` would never get to the second cluster.
+ */
+const SINGLE_CLUSTER_OPTIONS: ReadonlySet<string> = new Set(['json', 'hosts', 'service', 'follow']);
+
+/** Maps the default of a file option, such as `cluster.yaml`, to the path of that file for the chosen cluster. */
+type Files = ReadonlyMap<unknown, string>;
+
+const filesOf = (top: string, { file, generated }: ClusterLocation): Files =>
+  new Map([
+    ['cluster.yaml', file],
+    ['generated', generated],
+    [KNOWN_HOSTS_FILE, relative('.', resolve(top, KNOWN_HOSTS_FILE))],
+  ]);
+
+const namesFiles = ({ defaultValue }: Option): boolean =>
+  defaultValue === 'cluster.yaml' || defaultValue === 'generated';
+
+const namesCluster = (command: Command): boolean => command.options.some(namesFiles);
+
+/** Adds `--cluster-name` to each command that is about a cluster. */
+export function addClusterNameOption(program: Command): void {
+  for (const command of program.commands.filter(namesCluster))
+    command.option('--cluster-name <name>', 'the cluster in clusters/NAME; default: the one in whose folder you are');
+}
+
+/**
+ * Runs the command line, once for each cluster that it is about.
+ * @returns the exit code: 1 if any run failed, else 2 if any found a difference
+ * @throws DeployError E_SEVERAL_CLUSTERS, E_UNKNOWN_CLUSTER
+ */
+export async function runForClusters(
+  program: Command,
+  definitions: readonly CommandDefinition[],
+  words: readonly string[],
+): Promise<number> {
+  const runs = { all: null as readonly Files[] | null, begun: 0, stopped: false };
+  const stop = (): void => {
+    runs.stopped = true;
+    // Exit on Ctrl-C, unless a run has registered its own SIGINT listener to shut down cleanly.
+    if (process.listenerCount('SIGINT') === 1) process.exit(130);
+  };
+  program.hook('preAction', (_, command) => {
+    runs.all ??= chosenClusters(command, definitions.find(({ name }) => name === command.name())?.clusters);
+    const files = runs.all[runs.begun++];
+    if (files === undefined) return;
+    if (runs.all.length > 1) {
+      if (runs.begun === 1) process.on('SIGINT', stop);
+      process.stdout.write(`${runs.begun === 1 ? '' : '\n'}=== ${files.get('cluster.yaml')} ===\n`);
+    }
+    for (const option of command.options) {
+      const [name, value] = [option.attributeName(), files.get(option.defaultValue)];
+      if (value !== undefined && command.getOptionValueSource(name) === 'default')
+        command.setOptionValueWithSource(name, value, 'implied');
+    }
+  });
+  const codes: number[] = [];
+  do {
+    await program.parseAsync([...words], { from: 'user' });
+    codes.push(Number(process.exitCode ?? 0));
+  } while (runs.begun < (runs.all?.length ?? 0) && !runs.stopped);
+  process.removeListener('SIGINT', stop);
+  return codes.includes(1) ? 1 : Math.max(...codes);
+}
+
+/** Returns the file paths of each cluster that the command is to run for; [] to leave its file options as they are. */
+function chosenClusters(command: Command, clusters: CommandDefinition['clusters']): Files[] {
+  if (!namesCluster(command)) return [];
+  const name: string | undefined = command.opts()['clusterName'];
+  const typed = command.options.filter(option => command.getOptionValueSource(option.attributeName()) === 'cli');
+  const files = typed.some(namesFiles);
+  const isElsewhere =
+    typed.some(option => option.attributeName() === 'address') ||
+    (command.registeredArguments[0]?.name() === 'address' && command.args.length > 0);
+  if (name === undefined && (files || isElsewhere)) return [];
+  const here = enclosingClusterFolder(invocationFolder());
+  const top = here?.top ?? resolve('.');
+  const all = repositoryClusters(top);
+  if (name !== undefined)
+    return [filesOf(top, clusters === 'new' ? existingOrNew(name, all, top) : clusterNamed(name, all))];
+  const own = all.filter(({ folder }) => here !== null && folder === here.folder);
+  const meant = own.length > 0 ? own : all;
+  // A command that writes a new cluster file must not default to the only existing cluster, and overwrite its file.
+  if (clusters === 'new' && own.length === 0 && all.length < 2) return [];
+  const one = typed.find(option => SINGLE_CLUSTER_OPTIONS.has(option.attributeName()));
+  if (meant.length > 1 && (one !== undefined || clusters !== 'each'))
+    throw new DeployError({
+      code: 'E_SEVERAL_CLUSTERS',
+      message: `This repository has several clusters, and \`${command.name()}${one === undefined ? '' : ` ${one.long}`}\` is for one of them. Nothing was done.`,
+      hint: `Choose one with --cluster-name: ${clusterListText(all)}.`,
+    });
+  return meant.map(cluster => filesOf(top, cluster));
+}
+
+/** Returns the folder in which the user typed the command. `npm run` leaves that folder, but passes it in INIT_CWD. */
+function invocationFolder(): string {
+  const { npm_lifecycle_event: script, INIT_CWD: started } = process.env;
+  return script === undefined || started === undefined ? process.cwd() : started;
+}
+
+function existingOrNew(name: string, all: readonly ClusterLocation[], top: string): ClusterLocation {
+  if (all.some(cluster => cluster.name === name)) return clusterNamed(name, all);
+  checkClusterFolderName(name);
+  return clusterLocation(top, name);
 }

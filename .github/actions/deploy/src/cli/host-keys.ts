@@ -13,7 +13,7 @@ import {
   parseKnownHosts,
   sshHostName,
 } from '../remote/ssh/known-hosts.ts';
-import { problemText } from '../report/note-log.ts';
+import { problemText } from '../report/note-renderers.ts';
 import { askLine, canPromptUser } from './ask.ts';
 
 export interface SshAddress {

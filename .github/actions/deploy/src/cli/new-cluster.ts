@@ -4,7 +4,7 @@ import { userInfo } from 'node:os';
 import { basename, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { shortIpv6 } from '#compiler/contract/address.ts';
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import {
   type AutoFixableCheck,
@@ -8,8 +8,8 @@ import {
   proposedFixLines,
 } from '../report/doctor-report.ts';
 import { newNote } from '../report/note.ts';
-import { renderNoteForTerminal } from '../report/note-screen.ts';
-import type { ExaminedMachine, MachineCheckResults, MachineExaminer } from '../run/examine.ts';
+import { renderNoteForTerminal } from '../report/note-renderers.ts';
+import type { ExaminedMachine, MachineCheckResults, MachineExaminer } from '../run/machine-examiner.ts';
 import { askYesNo, canPromptUser } from './ask.ts';
 import { printNotice } from './output.ts';
 

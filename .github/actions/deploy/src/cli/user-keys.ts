@@ -5,8 +5,15 @@ import { join } from 'node:path';
 import { DeployError } from '../base/error.ts';
 import { Keyring, SSH_CONFIG_NOT_READ_HINT, unsupportedSshKeysSentence } from '../remote/ssh/credentials.ts';
 import { keyTypeOf } from '../remote/ssh/known-hosts.ts';
-import { isSupportedKey, listAgentKeys, loginKeyFromSshAgent, PrivateKeyFile } from '../remote/ssh/own-key.ts';
-import { needsPassphrase, publicKeyOf, readPrivateKey } from '../remote/ssh/private-key.ts';
+import {
+  isSupportedKey,
+  listAgentKeys,
+  loginKeyFromSshAgent,
+  needsPassphrase,
+  PrivateKeyFile,
+  publicKeyOf,
+  readPrivateKey,
+} from '../remote/ssh/login-key.ts';
 import { canPromptUser, promptForSecret } from './ask.ts';
 
 /** The default file names of ssh-keygen. */

@@ -2,7 +2,7 @@ import { CLOCK_MATCHES_FRONTENDS } from '../planner/conditions/clock.ts';
 import { fixForCondition, formatFixAdvice, type MachineCondition } from '../planner/conditions/condition.ts';
 import { META_DISK_HAS_SPACE, STORAGE_DISKS_HAVE_SPACE } from '../planner/conditions/disks.ts';
 import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../planner/conditions/docker.ts';
-import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware.ts';
+import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-kernel.ts';
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
 import {

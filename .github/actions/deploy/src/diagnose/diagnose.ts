@@ -24,8 +24,8 @@ import {
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
-import { memberEndpoint } from '../planner/world/rows.ts';
-import { type UndeclaredMember, undeclaredMembers } from '../planner/world/strangers.ts';
+import { memberEndpoint } from '../planner/world/member-rows.ts';
+import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';
 import type { KnownOrUnknown, ObservedMachine, World } from '../planner/world/world.ts';
 import type { ProbeAnswer } from '../remote/machine/probe.ts';
 import { KNOWN_CAUSES } from './causes.ts';

@@ -4,7 +4,7 @@ import { describeFullDisk, formatGigabytes } from '../planner/conditions/disks.t
 import { describeBlockedRoute, isBlockedConnection } from '../planner/conditions/network.ts';
 import { type FeNode, isContainerRunning, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
 import { majority } from '../planner/world/gates.ts';
-import { isTimedOutAnswer } from '../planner/world/liveness.ts';
+import { isTimedOutAnswer } from '../planner/world/member-rows.ts';
 import { openedPorts } from '../planner/world/placement.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
 import { exitMayBeTransient, firstLogError, lastMatchingLine } from './logs.ts';

@@ -1,13 +1,13 @@
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import type { RunReport } from '../report/run-report.ts';
-import type { ProgressCallback } from '../run/contract.ts';
+import type { ProgressCallback } from '../run/converge-types.ts';
 import { prepareRun, type RunInput } from '../run/prepare-run.ts';
 import { executeRun } from '../run/run.ts';
 import type { RunOptions } from '../run/run-state.ts';
 import { backUp } from './backup/back-up.ts';
 import { checkBackupStatus } from './backup/backup-status.ts';
-import { testRestoreNewestBackup } from './backup/prove-backup.ts';
 import { type RestoreRequest, restore } from './backup/restore.ts';
+import { testRestoreNewestBackup } from './backup/test-restore.ts';
 import { changePassword, type NewPassword } from './password/change-password.ts';
 
 /** The input of any command that runs against a cluster, including options that only one command reads. */

@@ -1,10 +1,10 @@
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { FileDifference } from '#compiler/stale/difference.ts';
 import { escapeControlCharacters, shortenText } from '../base/safe-text/visible.ts';
 import { codeFence, escapeMarkdown } from './markdown.ts';
 import { newNote } from './note.ts';
-import { noteAsListItem } from './note-markdown.ts';
+import { noteAsListItem } from './note-renderers.ts';
 import { type Annotation, limitAnnotations } from './workflow-log.ts';
 
 interface CheckOutcome {

@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { MachineCheck } from '../diagnose/machine-checks.ts';
@@ -10,7 +10,7 @@ import {
 } from '../planner/conditions/condition.ts';
 import { addressRangeText, replaceAddress } from './addresses.ts';
 import { type Note, newNote, noticeNote } from './note.ts';
-import { fitNotesToScreen, renderNoteForTerminal } from './note-screen.ts';
+import { fitNotesToScreen, renderNoteForTerminal } from './note-renderers.ts';
 import { type ColourMode, styledText, wrapText } from './terminal-text.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
@@ -18,11 +18,11 @@ import {
   type PageSection,
   workflowRunLink,
 } from './markdown.ts';
+import { memberChangesTable } from './member-changes.ts';
 import { healthColumns } from './node-table.ts';
 import { diagnosisNote, mergeNotes, type Note, noteFromDeviation, problemNote } from './note.ts';
-import { noteAsListItem, noteAsParagraphs, postponedChangesBox } from './note-markdown.ts';
+import { noteAsListItem, noteAsParagraphs, postponedChangesBox } from './note-renderers.ts';
 import { phaseTable } from './phases.ts';
-import { memberChangesTable } from './row-changes.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import {
   failureTitle,

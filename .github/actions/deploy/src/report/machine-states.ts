@@ -1,9 +1,11 @@
+import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow } from '../planner/world/build-world.ts';
 import { type ClusterNode, isComputeNode, readOnlyView, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
 import { majority } from '../planner/world/gates.ts';
-import { isTimedOutAnswer } from '../planner/world/liveness.ts';
+import { isTimedOutAnswer } from '../planner/world/member-rows.ts';
 import {
   type BackendRow,
   type FrontendRow,
@@ -12,22 +14,70 @@ import {
   type World,
 } from '../planner/world/world.ts';
 import { tabletHealthOf } from '../remote/starrocks/replicas.ts';
-import type { LowReplicaTables } from '../remote/starrocks/survey-types.ts';
-import {
-  type ClusterMemberRow,
-  type ClusterMembers,
-  hostsByRelease,
-  type MachineMembers,
-  memberState,
-  membersByMachine,
-} from './cluster-members.ts';
+import type { ClusterSurvey, LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import {
   isLeaderUnknown,
   type MachineFailureImpact,
   type MachineFailureSeverity,
   type MachineState,
   type NodeCount,
+  type NodeState,
 } from './machine-table.ts';
+
+/** The members of a cluster, and what is known of the replicas of its tables. */
+export interface ClusterMembers
+  extends Pick<ClusterSurvey, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'> {
+  /**
+   * The nodes that did not answer in time, except those that the leader FE reports as dead. Their `alive` is true only
+   * if the leader reports them as alive.
+   */
+  readonly silent?: ReadonlySet<ClusterMemberRow>;
+}
+
+export type ClusterMemberRow = FrontendRow | BackendRow;
+
+export function memberState(row: ClusterMemberRow, { silent }: Pick<ClusterMembers, 'silent'>): NodeState {
+  if (silent?.has(row) === true) return row.alive ? 'slow' : 'unknown';
+  return row.alive ? 'up' : 'down';
+}
+
+/** The FE, BEs and CNs that run on one machine. */
+export interface MachineMembers {
+  readonly address: string;
+  readonly frontend: FrontendRow | null;
+  readonly backends: readonly BackendRow[];
+  readonly compute_nodes: readonly BackendRow[];
+}
+
+/** Groups the cluster's nodes by machine. Machines with an FE come first, and each group is sorted by address. */
+export function membersByMachine({
+  frontends,
+  backends,
+  compute_nodes,
+}: Pick<ClusterMembers, 'frontends' | 'backends' | 'compute_nodes'>): MachineMembers[] {
+  const all = [...frontends, ...backends, ...compute_nodes].map(({ host }) => host);
+  const machines = [...new Set(all)].map(address => ({
+    address,
+    frontend: frontends.find(({ host }) => host === address) ?? null,
+    backends: backends.filter(({ host }) => host === address),
+    compute_nodes: compute_nodes.filter(({ host }) => host === address),
+  }));
+  const rank = ({ frontend }: MachineMembers): number => (frontend === null ? 1 : 0);
+  return machines.sort((a, b) => rank(a) - rank(b) || compareAddresses(a.address, b.address));
+}
+
+type Nodes = Pick<ClusterSurvey, 'frontends' | 'backends' | 'compute_nodes'>;
+
+/** Maps each StarRocks release that runs in the cluster to the addresses of the machines that run it. */
+export function hostsByRelease({ frontends, backends, compute_nodes }: Nodes): Map<string, string[]> {
+  const found = new Map<string, string[]>();
+  for (const { version, host } of [...frontends, ...backends, ...compute_nodes]) {
+    if (version === null) continue;
+    const release = releaseWithoutBuild(version);
+    found.set(release, [...new Set([...(found.get(release) ?? []), host])]);
+  }
+  return found;
+}
 
 export const machineStates = (seen: ClusterMembers): MachineState[] =>
   membersByMachine(seen).map(machine => {

@@ -1,10 +1,9 @@
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
-import type { FileChange } from '../planner/review/file-changes.ts';
+import type { DeploySettingChange, FileChange } from '../planner/review/config-changes.ts';
 import type { HostTableRow } from '../planner/review/host-rows.ts';
 import type { Review, WaveWithImpact } from '../planner/review/review.ts';
-import type { DeploySettingChange } from '../planner/review/setting-changes.ts';
 import { addressRangesAsMarkdown, addressRangeText } from './addresses.ts';
 import { ganttDrawing } from './gantt.ts';
 import {
@@ -20,10 +19,10 @@ import {
   markdownRow,
   type PageSection,
 } from './markdown.ts';
+import { memberChangesTable } from './member-changes.ts';
 import { mergedProblemNotes, problemNote } from './note.ts';
-import { noteAsAlertBoxLine, postponedChangesBox } from './note-markdown.ts';
+import { noteAsAlertBoxLine, postponedChangesBox } from './note-renderers.ts';
 import { phaseTable, toPlannedStepReport } from './phases.ts';
-import { memberChangesTable } from './row-changes.ts';
 
 export const planCommentMarker = (cluster: string): string => htmlCommentMarker('plan', cluster);
 

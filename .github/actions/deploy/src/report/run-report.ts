@@ -6,7 +6,7 @@ import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import type { TimelineBar } from '../planner/plan/timeline.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
-import type { ExpectedMemberChanges } from '../planner/world/rows.ts';
+import type { ExpectedMemberChanges } from '../planner/world/member-rows.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { MachineState } from './machine-table.ts';
 

@@ -19,7 +19,7 @@ import {
   postponedChangeNotes,
   warningNote,
 } from './note.ts';
-import { fitNotesToScreen, renderNoteForTerminal } from './note-screen.ts';
+import { fitNotesToScreen, renderNoteForTerminal } from './note-renderers.ts';
 import { describeImpactOnClients, groupWavesIntoPhases, toPlannedStepReport } from './phases.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
 import {

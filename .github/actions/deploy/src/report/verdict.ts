@@ -1,4 +1,4 @@
-import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { VERBS } from '../base/verbs.ts';
 import { causeText } from '../diagnose/diagnosis.ts';

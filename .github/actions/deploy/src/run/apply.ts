@@ -1,18 +1,18 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { buildView, type ClusterView, initialRunProgress, type RunRequest } from '../planner/world/cluster-view.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
-import type { StepRecord } from './contract.ts';
+import type { ClusterMachines } from './cluster-machines.ts';
 import { type ConvergeResult, converge } from './converge.ts';
-import type { ClusterMachines } from './fleet.ts';
-import { RunningJobWaiter } from './job-waits.ts';
+import type { StepRecord } from './converge-types.ts';
 import type { RunOptions } from './run-state.ts';
 import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './tablet-waits.ts';
+import { RunningJobWaiter } from './waits.ts';
 
 interface Applied extends ConvergeResult {
   readonly waiting: NonNullable<ConvergeResult['waiting']>;

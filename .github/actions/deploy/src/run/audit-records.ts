@@ -6,7 +6,7 @@ import { auditRecord } from '../report/audit-record.ts';
 import type { AuditRecord, RunReport } from '../report/run-report.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import { type ClusterMachines, clusterMachinesForHosts } from './fleet.ts';
+import { type ClusterMachines, clusterMachinesForHosts } from './cluster-machines.ts';
 import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
 
 /**

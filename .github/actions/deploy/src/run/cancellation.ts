@@ -1,4 +1,5 @@
-import { makeProblem, type Problem } from '../base/error.ts';
+import { DeployError, makeProblem, type Problem } from '../base/error.ts';
+import type { ClusterMachines } from './cluster-machines.ts';
 
 /**
  * Limits how long a cancelled run continues. A runner kills the run about ten seconds after cancelling it, and by then
@@ -70,3 +71,35 @@ export const runCancelledProblem = (what: string): Problem => cancelled(`before 
 
 /** The problem of a run that was cancelled while it waited for an answer. Its report still lists every begun step. */
 export const CANCELLED_DURING_WAIT_PROBLEM = cancelled('while it waited for an answer');
+
+/**
+ * Waits for the main work of a run. If the work fails, passes its problem to `fails`. If the work still runs some
+ * seconds after a cancellation, passes `cutShort` to `fails`. Throws only for bugs in this program.
+ */
+export async function awaitWithCancellationDeadline(
+  signal: AbortSignal,
+  story: Promise<void>,
+  cutShort: Problem,
+  fails: (problem: Problem) => void,
+): Promise<void> {
+  const ended = await GracePeriod.of(signal).within(
+    CANCELLATION_DEADLINES_MS.run,
+    catchDeployError(story, fails).then(() => true),
+  );
+  if (ended === null) fails(cutShort);
+}
+
+export async function catchDeployError(work: Promise<void>, fails: (problem: Problem) => void): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    fails(error.problem);
+  }
+}
+
+/** Frees the locks and closes the connections. */
+export async function releaseLocksAndDisconnect(machines: ClusterMachines, signal: AbortSignal): Promise<void> {
+  await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.close, machines.close());
+  machines.disconnect();
+}

@@ -18,7 +18,7 @@ import {
 import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
 import { SqlSession } from '../remote/starrocks/sql-session.ts';
 import { ClientSession, type FrontendConnectionSettings, STATEMENT_INTERVAL_MS } from './client-session.ts';
-import type { FleetOperations } from './contract.ts';
+import type { FleetOperations } from './converge-types.ts';
 
 interface ProbesOptions extends FrontendConnectionSettings {
   /** Address of the FE that leads now. */

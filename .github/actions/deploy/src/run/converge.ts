@@ -13,7 +13,7 @@ import {
 import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
-import type { ConvergeOptions, FleetOperations, ObservationScope, StepRecord } from './contract.ts';
+import type { ConvergeOptions, FleetOperations, ObservationScope, StepRecord } from './converge-types.ts';
 import { addNodeDiagnosisToProblem, CrashLoopDetector, nodesBeingWaitedFor, WaitTimer } from './waits.ts';
 import { runWave } from './wave.ts';
 

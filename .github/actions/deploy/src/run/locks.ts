@@ -14,7 +14,7 @@ import {
 } from '../planner/world/world.ts';
 import type { MachineSession } from '../remote/machine/session.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import type { ClusterMachines } from './fleet.ts';
+import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 import unlockScript from './unlock.sh';
 

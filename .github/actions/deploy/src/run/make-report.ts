@@ -9,9 +9,9 @@ import { makePlan } from '../planner/plan/plan.ts';
 import { planTimeline } from '../planner/plan/timeline.ts';
 import { rolloutDangers, summarizeLivePlan } from '../planner/review/headline.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
-import { monitoringTableRows, proxyTableRows } from '../planner/verify/tools.ts';
+import { monitoringTableRows, proxyTableRows } from '../planner/verify/service-deviations.ts';
 import { FULL_DEPLOY, readOnlyView, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
-import { type ExpectedMemberChanges, expectedMemberChanges } from '../planner/world/rows.ts';
+import { type ExpectedMemberChanges, expectedMemberChanges } from '../planner/world/member-rows.ts';
 import { failuresAmongPostponedChanges, RESTART_ACTIONS, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
@@ -19,7 +19,7 @@ import { statesOfConfiguredMachines } from '../report/machine-states.ts';
 import { mergeSentencesAcrossHosts } from '../report/note.ts';
 import { toPlannedStepReport } from '../report/phases.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
-import type { ClusterMachines } from './fleet.ts';
+import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
 /** The options of a run that its report shows. */

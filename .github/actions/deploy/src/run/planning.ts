@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
 import { VERBS } from '../base/verbs.ts';
-import { compareUnmanagedContainersWithConfig } from '../diagnose/hand-made/conf-differences.ts';
+import { compareUnmanagedContainersWithConfig } from '../diagnose/container-differences.ts';
 import { approvalForPlan, unapprovedSteps } from '../planner/plan/approval.ts';
 import { makePlan, type Plan } from '../planner/plan/plan.ts';
 import { provePlan } from '../planner/prove/prove.ts';

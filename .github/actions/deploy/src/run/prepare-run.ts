@@ -10,14 +10,14 @@ import { allServicesOf, isProxyOrMonitoringService } from '../planner/world/plac
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import { assertGeneratedIsFresh } from '../remote/repository/check-generated.ts';
 import { type DesiredState, readDesiredState } from '../remote/repository/desired-state.ts';
-import { parseExternalBackupSource } from '../remote/repository/other-backups.ts';
+import { parseExternalBackupSource } from '../remote/repository/external-backups.ts';
 import { headOfMain, readProvenance } from '../remote/repository/provenance.ts';
 import { readServiceSecrets, secretValuesToMask, secretWithoutTrailingNewline } from '../remote/repository/secrets.ts';
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import { keyringOf, type SshCredentials } from '../remote/ssh/credentials.ts';
 import { decodeApproval } from './approval.ts';
 import { selectHostsByAddress } from './chosen-hosts.ts';
-import type { ProgressCallback } from './contract.ts';
+import type { ProgressCallback } from './converge-types.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** The inputs of a run, from command-line options or from a workflow step, before they are validated. */

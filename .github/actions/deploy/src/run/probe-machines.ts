@@ -13,7 +13,7 @@ import { nodeKey, type World } from '../planner/world/world.ts';
 import { type ProbeAnswer, type ProbeQuestion, parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
 import type { FetchedLog } from '../report/run-report.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import type { ClusterMachines } from './fleet.ts';
+import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
 /**

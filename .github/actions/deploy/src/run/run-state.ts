@@ -9,11 +9,11 @@ import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
 import type { KnownOrUnknown, World } from '../planner/world/world.ts';
-import type { ExternalBackupSource } from '../remote/repository/other-backups.ts';
+import type { ExternalBackupSource } from '../remote/repository/external-backups.ts';
 import type { LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import type { FetchedLog, RunOutcome, RunReport } from '../report/run-report.ts';
-import type { ProgressCallback, StepRecord } from './contract.ts';
-import type { ClusterMachinesOptions } from './fleet.ts';
+import type { ClusterMachinesOptions } from './cluster-machines.ts';
+import type { ProgressCallback, StepRecord } from './converge-types.ts';
 
 export interface RunOptions extends ClusterMachinesOptions {
   readonly mode: Verb;

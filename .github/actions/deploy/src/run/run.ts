@@ -11,17 +11,21 @@ import { findRemovedGlobalVariables } from '../remote/repository/earlier-setting
 import type { RunReport } from '../report/run-report.ts';
 import { applyPlan, reenableBalancingAfterFailure } from './apply.ts';
 import { fallbackReportForKilledRun, recordRun } from './audit-records.ts';
-import { CANCELLED_DURING_WAIT_PROBLEM } from './cancellation.ts';
+import {
+  awaitWithCancellationDeadline,
+  CANCELLED_DURING_WAIT_PROBLEM,
+  catchDeployError,
+  releaseLocksAndDisconnect,
+} from './cancellation.ts';
+import { ClusterMachines } from './cluster-machines.ts';
+import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
+import { buildRunReport } from './make-report.ts';
 import {
   addSettingDriftToState,
   gatherFactsForPlanner,
   hasDiscoveredMoreHostsToRemove,
   hasLeader,
-} from './enrich-world.ts';
-import { ClusterMachines } from './fleet.ts';
-import { awaitWithCancellationDeadline, catchDeployError, releaseLocksAndDisconnect } from './frame.ts';
-import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
-import { buildRunReport } from './make-report.ts';
+} from './planner-facts.ts';
 import {
   addConfDifferencesForAdopt,
   checkLastDeployAndPlan,

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import { countBackendsAcceptingTablets } from '../planner/world/cluster-model.ts';
@@ -7,7 +7,7 @@ import { buildView, type ClusterView, initialRunProgress, isComputeNode } from '
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
 import { tabletsLosingMajority, type UnhealthyTablet } from '../planner/world/unhealthy-tablets.ts';
 import { type KnownOrUnknown, unknownWithReason, type World } from '../planner/world/world.ts';
-import type { ConvergeOptions } from './contract.ts';
+import type { ConvergeOptions } from './converge-types.ts';
 
 interface Options extends Pick<ConvergeOptions, 'onProgress'> {
   readonly tablets: (leader: string) => Promise<KnownOrUnknown<readonly UnhealthyTablet[]>>;

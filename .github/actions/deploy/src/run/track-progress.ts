@@ -1,5 +1,5 @@
 import type { ProgressView } from '../report/progress.ts';
-import type { ProgressCallback } from './contract.ts';
+import type { ProgressCallback } from './converge-types.ts';
 
 /**
  * Returns a progress callback that adds to each event the time at which its activity began. A run waits for only one

@@ -12,7 +12,7 @@ import { type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey } from '../planner/world/world.ts';
 import { unapprovedStepsProblem } from './approval.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
-import type { ConvergeOptions, FleetOperations, StepRecord, StepRecordOutcome } from './contract.ts';
+import type { ConvergeOptions, FleetOperations, StepRecord, StepRecordOutcome } from './converge-types.ts';
 
 interface Wave {
   readonly steps: readonly Step[];

@@ -1,10 +1,14 @@
 import { Option } from 'commander';
 import { renderBackupPrometheusRules } from '../../features/backup/backup-metrics.ts';
-import { backupListText, listBackups } from '../../features/backup/list-backups.ts';
+import { backupListText, listBackups } from '../../features/backup/find-backups.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
-import { runClusterCommandInTerminal, runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal.ts';
-import { defineClusterCommand } from '../verb-command.ts';
+import {
+  defineClusterCommand,
+  runClusterCommandInTerminal,
+  runInputFromCliOptions,
+  type TerminalOptions,
+} from '../run-in-terminal.ts';
 
 export const BACKUP_COMMAND = defineClusterCommand('backup', {
   group: 'data',

@@ -14,19 +14,19 @@ import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import { MachineExaminer } from '../../run/examine.ts';
+import { MachineExaminer } from '../../run/machine-examiner.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import { askYesNo } from '../ask.ts';
 import { printNotice } from '../output.ts';
 import { prepareMachines } from '../prepare-machines.ts';
 import {
+  defineClusterCommand,
   isPlanRefused,
   runClusterCommandInTerminal,
   runInputFromCliOptions,
   runWithProgress,
   type TerminalOptions,
 } from '../run-in-terminal.ts';
-import { defineClusterCommand } from '../verb-command.ts';
 import { trustHostKeys } from './trust.ts';
 
 export const PLAN_COMMAND = defineClusterCommand('plan', {

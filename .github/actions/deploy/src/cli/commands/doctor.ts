@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import { DeployError } from '../../base/error.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
@@ -25,7 +25,7 @@ import {
   renderDoctorSummary,
 } from '../../report/doctor-report.ts';
 import { wrapText } from '../../report/terminal-text.ts';
-import { type MachineCheckResults, MachineExaminer } from '../../run/examine.ts';
+import { type MachineCheckResults, MachineExaminer } from '../../run/machine-examiner.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
 import { checkGitHubSettings, gitHubSetupSteps } from '../github-settings.ts';

@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { shellQuote } from '../../base/shell-text.ts';
@@ -8,7 +8,7 @@ import type { StreamedCommand } from '../../remote/ssh/connection.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { mergeNotes, problemNote } from '../../report/note.ts';
-import { renderNoteForLog } from '../../report/note-log.ts';
+import { renderNoteForLog } from '../../report/note-renderers.ts';
 import {
   type ClusterAccessOptions,
   findTargetMachines,

@@ -1,5 +1,5 @@
 import { auditRecordText } from '../../report/audit-record.ts';
-import { problemText } from '../../report/note-log.ts';
+import { problemText } from '../../report/note-renderers.ts';
 import { readRunHistory } from '../../run/audit-records.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';

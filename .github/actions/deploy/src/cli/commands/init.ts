@@ -9,8 +9,8 @@ import {
   otherClusters,
 } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
-import { plural } from '#compiler/diagnostics/wording.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';

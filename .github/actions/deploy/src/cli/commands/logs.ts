@@ -14,7 +14,7 @@ import { inventoryMachines } from '../../remote/machine/inventory.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { secretValuesToMask } from '../../remote/repository/secrets.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
-import { problemText } from '../../report/note-log.ts';
+import { problemText } from '../../report/note-renderers.ts';
 import { reportJson } from '../../report/run-report.ts';
 import { runResultSentence } from '../../report/verdict.ts';
 import {
@@ -31,9 +31,8 @@ import {
   withReportOptions,
 } from '../options.ts';
 import { LineSplitter, writeWithBackpressure } from '../output.ts';
-import { exitCodeOfReport, runWithProgress, type TerminalOptions } from '../run-in-terminal.ts';
+import { defineClusterCommand, exitCodeOfReport, runWithProgress, type TerminalOptions } from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
-import { defineClusterCommand } from '../verb-command.ts';
 
 interface FollowOptions extends ClusterAccessOptions {
   readonly service?: string;

@@ -1,11 +1,10 @@
 import { Option } from 'commander';
-import { capitalize, plural } from '#compiler/diagnostics/wording.ts';
+import { capitalize, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
-import { assessCluster, type ClusterAssessment } from '../../features/look/assessment.ts';
-import { renderClusterAssessment } from '../../features/look/page.ts';
+import { assessCluster, type ClusterAssessment, renderClusterAssessment } from '../../features/look/assessment.ts';
 import { unknownWithReason } from '../../planner/world/world.ts';
 import { inventoryMachines } from '../../remote/machine/inventory.ts';
-import type { InventoryByAddress, RunningNode } from '../../remote/machine/machine-seen.ts';
+import type { InventoryByAddress, RunningNode } from '../../remote/machine/inventory-types.ts';
 import type { KnownHosts } from '../../remote/ssh/known-hosts.ts';
 import { SURVEY_LIMITS, surveyCluster } from '../../remote/starrocks/survey.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';

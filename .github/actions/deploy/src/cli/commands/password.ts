@@ -1,5 +1,5 @@
 import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
-import { defineClusterCommand } from '../verb-command.ts';
+import { defineClusterCommand } from '../run-in-terminal.ts';
 
 export const PASSWORD_COMMAND = defineClusterCommand('password', {
   group: 'byHand',

@@ -3,7 +3,7 @@ import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { compile } from '#compiler/compile.ts';
 import type { BeIndex, BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
 import { beDisplayName, isEphemeralPort } from '#compiler/ports/names.ts';
 import { type PortsToWrite, rewritePorts } from '#compiler/ports/rewrite.ts';
@@ -18,7 +18,7 @@ import { socketConflictsWithHostAddress } from '../../remote/machine/processes.t
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import type { SshConnection } from '../../remote/ssh/connection.ts';
-import { problemText } from '../../report/note-log.ts';
+import { problemText } from '../../report/note-renderers.ts';
 import { openSshPoolWithUserKeys } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { SHARED_OPTIONS } from '../options.ts';

@@ -2,13 +2,14 @@
 
 import { parseNonEmptyOption } from '../options.ts';
 import {
+  addMutatingCommandOptions,
+  defineClusterCommand,
   exitCodeOfReport,
   printReport,
   runClusterCommandInTerminal,
   runWithProgress,
   type TerminalOptions,
 } from '../run-in-terminal.ts';
-import { addMutatingCommandOptions, defineClusterCommand } from '../verb-command.ts';
 
 export const RESTART_COMMAND = defineClusterCommand('restart', { group: 'byHand' });
 export const REGISTER_COMMAND = defineClusterCommand('register', { group: 'byHand' });

@@ -1,16 +1,16 @@
 import { Option } from 'commander';
 import { DeployError } from '../../base/error.ts';
-import { backupContentsText, listBackups } from '../../features/backup/list-backups.ts';
+import { backupContentsText, listBackups } from '../../features/backup/find-backups.ts';
 import { canPromptUser } from '../ask.ts';
 import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import {
   confirmAndRun,
+  defineClusterCommand,
   exitCodeOfReport,
   runClusterCommandInTerminal,
   runInputFromCliOptions,
   type TerminalOptions,
 } from '../run-in-terminal.ts';
-import { defineClusterCommand } from '../verb-command.ts';
 
 export const RESTORE_COMMAND = defineClusterCommand('restore', {
   group: 'data',

@@ -1,14 +1,14 @@
 import { createInterface, type Interface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { encodingOf } from '#compiler/source/decode.ts';
-import { lineNumberAt } from '#compiler/source/span.ts';
+import { lineNumberAt } from '#compiler/source/node.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
-import { dialTcp } from '../../remote/ssh/dial.ts';
+import { dialTcp } from '../../remote/ssh/tcp.ts';
 import { type SqlValue, StatementError } from '../../remote/starrocks/client.ts';
 import { type FeAddressesAndConnector, LeaderSession } from '../../remote/starrocks/leader-session.ts';
 import {
@@ -16,7 +16,7 @@ import {
   splitStatements,
   type UserSqlStatement,
 } from '../../remote/starrocks/split-statements.ts';
-import { problemText } from '../../report/note-log.ts';
+import { problemText } from '../../report/note-renderers.ts';
 import { jsonRowFormatter, resultTable, tabSeparatedLine, verticalTable } from '../../report/sql-result.ts';
 import {
   type ClusterAccessOptions,

@@ -1,5 +1,5 @@
 /** The commands that report how a declared cluster is doing. */
-import { defineClusterCommand } from '../verb-command.ts';
+import { defineClusterCommand } from '../run-in-terminal.ts';
 
 export const VERIFY_COMMAND = defineClusterCommand('verify', { group: 'look' });
 

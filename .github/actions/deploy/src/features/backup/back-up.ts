@@ -1,5 +1,5 @@
 import { backupPeriodSeconds } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 import { SHOW_PROC_DBS, STATISTICS_DATABASE } from '../../remote/starrocks/replicas.ts';
 import { isJobRunning } from '../../remote/starrocks/running-jobs.ts';
@@ -11,12 +11,11 @@ import {
   type BackupRunTestOverrides,
   prepareBackupOrRestoreOptions,
   utcMinuteText,
-} from './bucket-run.ts';
+} from './backup-or-restore-run.ts';
 import { snapshotCluster } from './cluster-snapshot.ts';
 import { type ClusterDefinitions, readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
 import { beginMetadataBackup } from './fe-metadata.ts';
 import { finalizeBackup, unusedBackupName } from './new-backup.ts';
-import { cleanUpKilledTestRestores, testRestoreBackup } from './prove-backup.ts';
 import { checkAndPruneBackups } from './retention.ts';
 import { BackupCopier } from './starrocks/copier.ts';
 import { BACKUP_INTERRUPTED_PROBLEM, type FinishedDatabaseCopy } from './starrocks/copy-database.ts';
@@ -30,7 +29,6 @@ import {
   type SelectedDatabases,
   selectionIncludesDatabases,
 } from './starrocks/manifest.ts';
-import { isTestRestoreDatabase } from './starrocks/proof-database.ts';
 import { findSnapshotInfoFile } from './starrocks/snapshot-info.ts';
 import {
   backupFailureHint,
@@ -39,6 +37,7 @@ import {
   lastBackupJob,
   readDataTableNames,
 } from './starrocks/snapshot-job.ts';
+import { isTestRestoreDatabase } from './starrocks/test-restore-data.ts';
 import {
   BackupProgressRecord,
   deleteProgressRecord,
@@ -46,6 +45,7 @@ import {
   type UnfinishedBackup,
   unfinishedBackups,
 } from './starrocks/unfinished-backup.ts';
+import { cleanUpKilledTestRestores, testRestoreBackup } from './test-restore.ts';
 
 /**
  * Backs up the cluster into the bucket that cluster.yaml names: the databases, the FE metadata, and the users, grants

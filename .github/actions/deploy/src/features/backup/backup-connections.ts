@@ -2,7 +2,7 @@ import { DeployError } from '../../base/error.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { unknownWithReason, type World } from '../../planner/world/world.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
-import { ClusterMachines } from '../../run/fleet.ts';
+import { ClusterMachines } from '../../run/cluster-machines.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { openBackupBucket } from './backup-status.ts';
 import type { BackupBucket } from './starrocks/backup-bucket.ts';

@@ -1,9 +1,8 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { renderBackupTimeRules } from '#compiler/monitoring/backup-times.ts';
+import { renderBackupTimeRules } from '#compiler/monitoring/alerts.ts';
 import { DeployError } from '../../base/error.ts';
-import type { BackupOrRestoreRun } from './bucket-run.ts';
-import { type Backup, backupStartTime } from './starrocks/manifest.ts';
-import { backupHealth } from './starrocks/own-backups.ts';
+import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
+import { type Backup, backupHealth, backupStartTime } from './starrocks/manifest.ts';
 
 /**
  * Returns the Prometheus rule file that holds the times of the last backups.

@@ -10,12 +10,17 @@ import {
 import type { Deviation } from '../../planner/verify/deviation.ts';
 import { unknownWithReason } from '../../planner/world/world.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
-import type { ClusterMachines } from '../../run/fleet.ts';
+import type { ClusterMachines } from '../../run/cluster-machines.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';
 import { BackupBucket } from './starrocks/backup-bucket.ts';
 import type { BucketClientOptions } from './starrocks/bucket-client.ts';
-import { type Backup, backupStartTime } from './starrocks/manifest.ts';
-import { backupHealth, clusterIdentity, markBackupsOfOtherClusters } from './starrocks/own-backups.ts';
+import {
+  type Backup,
+  backupHealth,
+  backupStartTime,
+  clusterIdentity,
+  markBackupsOfOtherClusters,
+} from './starrocks/manifest.ts';
 
 /** Opens the bucket of the backups through the reachable machines. */
 export function openBackupBucket(

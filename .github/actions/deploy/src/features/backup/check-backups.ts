@@ -1,8 +1,8 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError, makeProblem } from '../../base/error.ts';
-import { Semaphore } from '../../base/semaphore.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import type { BackupOrRestoreRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,

@@ -2,7 +2,7 @@ import { propertyList, sqlLiteral, sqlName } from '../../remote/starrocks/quotin
 import { SqlFailure } from '../../remote/starrocks/sql-failure.ts';
 import type { VolumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import { type BackupOrRestoreRun, utcMinuteText } from './bucket-run.ts';
+import { type BackupOrRestoreRun, utcMinuteText } from './backup-or-restore-run.ts';
 import { finalizeBackup } from './new-backup.ts';
 import { repositoryProperties } from './starrocks/backup-repository.ts';
 import type { ClusterSql } from './starrocks/cluster-sql.ts';

@@ -1,5 +1,5 @@
 import { DeployError } from '../../base/error.ts';
-import type { BackupOrRestoreRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import { checkBackupFiles } from './check-backups.ts';
 import {
   BACKUP_FILE_NAMES,
@@ -9,7 +9,7 @@ import {
   type CopiedDatabase,
   MANIFEST_FORMAT_VERSION,
 } from './starrocks/manifest.ts';
-import type { RowCounts } from './starrocks/row-counts.ts';
+import type { RowCounts } from './starrocks/partitions.ts';
 import { recordSnapshotFiles } from './starrocks/snapshot-files.ts';
 
 /**

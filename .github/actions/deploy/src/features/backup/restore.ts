@@ -1,8 +1,8 @@
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import type { ProgressCallback } from '../../run/contract.ts';
+import type { ProgressCallback } from '../../run/converge-types.ts';
 import type { RunInput } from '../../run/prepare-run.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
@@ -11,13 +11,12 @@ import {
   type BackupRunTestOverrides,
   prepareBackupOrRestoreOptions,
   utcMinuteText,
-} from './bucket-run.ts';
+} from './backup-or-restore-run.ts';
 import { checkBackupFilesBeforeRestore, markBackupDamaged, suggestAlternativeBackup } from './check-backups.ts';
-import { chooseBackup } from './choose-backup.ts';
-import { rejectedSqlChangeMessage } from './definitions/send-changes.ts';
-import { reenablePartitionExpiryHints } from './definitions/table-settings.ts';
+import { rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
+import { reenablePartitionExpiryHints } from './definitions/tables-and-views.ts';
 import { fetchMetadata } from './fe-metadata.ts';
-import { isRestoreVerified, recordTestRestore } from './prove-backup.ts';
+import { chooseBackup } from './find-backups.ts';
 import {
   databasesWithoutSnapshot,
   readSavedDefinitions,
@@ -26,14 +25,16 @@ import {
   type SavedDefinitions,
 } from './restore-definitions.ts';
 import { BACKUP_FILE_NAMES, type Backup, backupStartTime, selectionIncludesDatabases } from './starrocks/manifest.ts';
+import type { RowCounts } from './starrocks/partitions.ts';
 import {
+  findEarlierRestore,
   finishRestore,
   missingRowsProblems,
+  RESTORE_INTERRUPTED_PROBLEM,
   type RestoredTables,
   readExistingTables,
   restoreDatabase,
 } from './starrocks/restore-database.ts';
-import { findEarlierRestore, RESTORE_INTERRUPTED_PROBLEM } from './starrocks/restore-job.ts';
 import {
   originalNameOfRestoredCopy,
   parseRestoreScope,
@@ -46,8 +47,8 @@ import {
   restoresUnderDifferentName,
   scopeHasDatabase,
 } from './starrocks/restore-plan.ts';
-import type { RowCounts } from './starrocks/row-counts.ts';
 import { swapRestoredTable } from './swap-table.ts';
+import { isRestoreVerified, recordTestRestore } from './test-restore.ts';
 
 /** The part of a backup that the user asks to restore. */
 export interface RestoreRequest {

@@ -1,18 +1,18 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { countRunningBackups, isJobRunning } from '../../remote/starrocks/running-jobs.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import type { BackupOrRestoreRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import { checkBackupFiles } from './check-backups.ts';
 import {
   type Backup,
   backupStartTime,
   describeBackupDefect,
   goodBackups,
+  markBackupsOfOtherClusters,
   selectionIncludesDatabases,
   snapshotNamesOf,
 } from './starrocks/manifest.ts';
-import { markBackupsOfOtherClusters } from './starrocks/own-backups.ts';
 import { snapshotStartTime } from './starrocks/snapshot-job.ts';
 import { filesOfResumableBackups } from './starrocks/unfinished-backup.ts';
 

@@ -1,22 +1,22 @@
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { sqlName } from '../../remote/starrocks/quoting.ts';
 import { SHOW_PROC_DBS, showTablesStatement } from '../../remote/starrocks/replicas.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
-import type { BackupOrRestoreRun } from './bucket-run.ts';
+import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import { readAccounts } from './definitions/accounts.ts';
 import { grantStatement, isGrantOnTable } from './definitions/grants.ts';
-import { executeSqlChanges, rejectedSqlChangeMessage } from './definitions/send-changes.ts';
+import { executeSqlChanges, rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
 import {
   type PartitionExpiry,
   readTableSettings,
   reenablePartitionExpiryHints,
   type TableSettings,
   tableSettingChanges,
-} from './definitions/table-settings.ts';
+} from './definitions/tables-and-views.ts';
 import type { ClusterSql } from './starrocks/cluster-sql.ts';
+import { countRowsStatement } from './starrocks/partitions.ts';
 import { parseRestoreScope, RESTORED_SUFFIX } from './starrocks/restore-plan.ts';
-import { countRowsStatement } from './starrocks/row-counts.ts';
 
 /**
  * Replaces a table with its restored copy, which gets the same grants. Deletes nothing.

@@ -1,19 +1,19 @@
 import { isHostNameRatherThanIp, isIpv6 } from '#compiler/contract/address.ts';
-import { capitalize } from '#compiler/diagnostics/wording.ts';
+import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { type ImportedCluster, type ImportSuccess, writeClusterYaml } from '#compiler/import/write.ts';
 import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
-import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
+import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { addressKind, isMachineAddress } from '#compiler/rules/addresses.ts';
 import { holdsSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
 import { hasOnlySafeCharacters } from '#compiler/rules/value-characters.ts';
 import type { DefaultsYamlInput, HostYamlInput, SharedDataYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import { DeployError } from '../../base/error.ts';
-import { leaderRow, renameHostSql } from '../../planner/world/rows.ts';
+import { leaderRow, renameHostSql } from '../../planner/world/member-rows.ts';
 import type { FrontendRow } from '../../planner/world/world.ts';
-import type { InventoryByAddress, MachineInventory } from '../../remote/machine/machine-seen.ts';
+import type { InventoryByAddress, MachineInventory } from '../../remote/machine/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
-import { hostsByRelease, membersByMachine } from '../../report/cluster-members.ts';
+import { hostsByRelease, membersByMachine } from '../../report/machine-states.ts';
 import { importedHostEntry } from './host-entry.ts';
 
 /** The SSH user and port with which the machines were inspected. */

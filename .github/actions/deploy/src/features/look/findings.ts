@@ -1,13 +1,12 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
-import { isAtLeast, releaseWithoutBuild } from '#compiler/releases/compare.ts';
-import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { isAtLeast, releaseWithoutBuild, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { parseStarRocksByteSize } from '../../planner/world/gates.ts';
-import { memberEndpoint } from '../../planner/world/rows.ts';
+import { memberEndpoint } from '../../planner/world/member-rows.ts';
 import { STATISTICS_DATABASE } from '../../remote/starrocks/replicas.ts';
 import type { ClusterSurvey, SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
-import { type ClusterMembers, hostsByRelease, memberState } from '../../report/cluster-members.ts';
+import { type ClusterMembers, hostsByRelease, memberState } from '../../report/machine-states.ts';
 
 /** A fault or a risk that `look` has found. */
 export interface AssessmentFinding {

@@ -3,10 +3,9 @@ import { containerConfFolder, isAllowedFileMount } from '#compiler/rules/contain
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import type { HostYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import type { InventoryContainer } from '../../remote/machine/machine-seen.ts';
-import { importedBeSettings, importedCnSettings } from './be-entry.ts';
-import type { HostImportContext } from './entry-source.ts';
-import { DEFAULT_DEPLOY_DIR, importedFeSettings } from './fe-entry.ts';
+import type { InventoryContainer } from '../../remote/machine/inventory-types.ts';
+import type { HostImportContext } from './import-context.ts';
+import { DEFAULT_DEPLOY_DIR, importedBeSettings, importedCnSettings, importedFeSettings } from './node-entries.ts';
 
 /** Returns the `hosts` entry of cluster.yaml for a running machine, with everything that differs from the defaults. */
 export function importedHostEntry(source: HostImportContext): HostYamlInput {

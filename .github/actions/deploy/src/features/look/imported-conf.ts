@@ -3,11 +3,11 @@ import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '#compil
 import { whyConfKeyIsForbidden } from '#compiler/rules/conf.ts';
 import { secretProperties } from '#compiler/rules/secret-detection.ts';
 import { isStorageKey } from '#compiler/rules/storage-conf.ts';
-import { extraJvmOptions } from '../../diagnose/hand-made/conf-differences.ts';
+import { extraJvmOptions } from '../../diagnose/container-differences.ts';
 import { heapMib, parseCompiledConf } from '../../planner/world/conf-values.ts';
-import type { RunningNode } from '../../remote/machine/machine-seen.ts';
+import type { RunningNode } from '../../remote/machine/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
-import { parseRunningNodeConf } from './entry-source.ts';
+import { parseRunningNodeConf } from './import-context.ts';
 
 type ConfEntries = Readonly<Record<string, string | number | boolean>>;
 

@@ -1,8 +1,8 @@
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { formatGigabytes, MIN_META_FREE_BYTES } from '../../planner/conditions/disks.ts';
-import { HUGE_PAGES_FILE } from '../../planner/conditions/kernel.ts';
+import { HUGE_PAGES_FILE } from '../../planner/conditions/hardware-and-kernel.ts';
 import { javaOptionsOf, parseHandWrittenConf } from '../../planner/world/conf-values.ts';
-import type { InventoryByAddress, MachineInventory, RunningNode } from '../../remote/machine/machine-seen.ts';
+import type { InventoryByAddress, MachineInventory, RunningNode } from '../../remote/machine/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import {

@@ -15,15 +15,15 @@ import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/star
 import { auditRecord } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
 import { writeAuditRecord } from '../../run/audit-records.ts';
+import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/cancellation.ts';
 import { rejectHostOrServiceFilter } from '../../run/chosen-hosts.ts';
-import type { ProgressCallback } from '../../run/contract.ts';
-import { type ClusterMachines, clusterMachinesForHosts, initialObservedState } from '../../run/fleet.ts';
-import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/frame.ts';
+import { type ClusterMachines, clusterMachinesForHosts, initialObservedState } from '../../run/cluster-machines.ts';
+import type { ProgressCallback } from '../../run/converge-types.ts';
 import { lockHosts } from '../../run/locks.ts';
 import { buildRunReport } from '../../run/make-report.ts';
-import { TaskStepTracker } from '../../run/own-steps.ts';
 import { prepareRun, type RunInput } from '../../run/prepare-run.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
+import { TaskStepTracker } from '../../run/task-steps.ts';
 import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
 import { findWorkingPassword, type PasswordChange, passwordWeakness, replacePassword } from './replace-password.ts';
 

@@ -2,7 +2,7 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import type { Problem } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { hasNoNodes } from '../world/placement.ts';
-import { deployMarkerOfOtherCluster } from '../world/strangers.ts';
+import { deployMarkerOfOtherCluster } from '../world/unmatched-members.ts';
 import { type ObservedMachine, reachedMachines, type World } from '../world/world.ts';
 import { blockingConditionProblems, evaluateCondition, type MachineCondition } from './condition.ts';
 

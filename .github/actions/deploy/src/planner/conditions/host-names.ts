@@ -1,5 +1,5 @@
 import { compareAddresses, isHostNameRatherThanIp } from '#compiler/contract/address.ts';
-import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { allServicesOf } from '../world/placement.ts';
 import {
   automaticFix,

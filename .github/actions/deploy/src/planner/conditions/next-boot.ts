@@ -7,7 +7,7 @@ import {
   type MachineCondition,
   SYSCTL_FILE,
 } from './condition.ts';
-import { KERNEL_CONDITIONS, readSysctlCommand } from './kernel.ts';
+import { KERNEL_CONDITIONS, readSysctlCommand } from './hardware-and-kernel.ts';
 import { PORT_CONDITIONS } from './ports.ts';
 
 /** A sysctl value that another file sets at boot. That file is read after this tool's own, and so overrides it. */

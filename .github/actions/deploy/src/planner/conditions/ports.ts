@@ -2,7 +2,7 @@ import type { AuxiliaryService, BeService, ClusterJson, FeService } from '#compi
 import { allServicesOf, openedPorts, portsOfHost } from '../world/placement.ts';
 import type { ObservedMachine, PortListener } from '../world/world.ts';
 import { conditionFromShellProbes, type MachineCheckInput, type MachineCondition } from './condition.ts';
-import { readSysctlCommand, sysctlFix } from './kernel.ts';
+import { readSysctlCommand, sysctlFix } from './hardware-and-kernel.ts';
 
 /** Whether nothing of this cluster was ever started on the machine, so that `npm run ports` may give it other ports. */
 export const isUndeployedMachine = (

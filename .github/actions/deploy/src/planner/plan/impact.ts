@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { capitalize } from '#compiler/diagnostics/wording.ts';
+import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { whyCannotBlacklist } from '../rules/blacklist.ts';
 import { blacklistOfFrontend } from '../world/blacklists.ts';
@@ -14,9 +14,8 @@ import {
   readOnlyView,
 } from '../world/cluster-view.ts';
 import { backendsAcceptingTablets, majority, maxBackendsDown } from '../world/gates.ts';
-import { runsReleaseAtLeast } from '../world/graceful-exit.ts';
-import type { Operation } from '../world/operation.ts';
-import { isVoter } from '../world/rows.ts';
+import { isVoter } from '../world/member-rows.ts';
+import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
 import { stoppedNodes } from '../world/step.ts';
 import type { ParallelStepWave, Plan } from './plan.ts';
 

@@ -34,6 +34,13 @@ import { copyBackendData, renameOldDataFolders } from '../rules/move-data.ts';
 import { updateBackendAddresses } from '../rules/new-address.ts';
 import { uploadFilesAndPullImages } from '../rules/prepare.ts';
 import {
+  awaitProxies,
+  awaitProxiesAndMonitoring,
+  removeUndeclaredProxiesAndMonitoring,
+  startProxiesAndMonitoring,
+  updateFilesOnNodelessMachines,
+} from '../rules/proxies-and-monitoring.ts';
+import {
   markMachinesForReboot,
   markRebootsDone,
   rebootNextMachine,
@@ -71,13 +78,6 @@ import {
   startBackendsThatAreDown,
   startFrontendsThatAreDown,
 } from '../rules/start-nodes.ts';
-import {
-  awaitProxies,
-  awaitProxiesAndMonitoring,
-  removeUndeclaredProxiesAndMonitoring,
-  startProxiesAndMonitoring,
-  updateFilesOnNodelessMachines,
-} from '../rules/tools.ts';
 import {
   checkpointMetadataAfterDowngrade,
   checkpointMetadataBeforeReleaseChange,

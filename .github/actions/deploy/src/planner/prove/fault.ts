@@ -2,8 +2,8 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { updateFeData, updateMachine, withNewLeader } from '../world/build-world.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
-import { missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
 import { withStoppedContainer } from '../world/machine-operations.ts';
+import { missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
 import {
   type BackendRow,
   type FrontendRow,

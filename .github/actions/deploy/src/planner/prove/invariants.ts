@@ -2,7 +2,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { majority, maxBackendsDown } from '../world/gates.ts';
-import { isTimedOutAnswer, missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
+import { isTimedOutAnswer, missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
 import { type Operation, serviceStoppedBy, worldAfterOperation } from '../world/operation.ts';
 import { isProxyOrMonitoringService, servicePlacementsOf } from '../world/placement.ts';
 import { type Step, stepTitle } from '../world/step.ts';
@@ -25,8 +25,8 @@ import {
   liveSettingChangeViolations,
   nodesBlacklistedByOperation,
   unmountedDiskViolations,
-} from './operation-invariants.ts';
-import { upgradeOrderViolations } from './release-invariants.ts';
+  upgradeOrderViolations,
+} from './step-invariants.ts';
 
 /** Returns one sentence for each safety invariant that running these steps in parallel would break; [] if none. */
 export function invariantViolations(

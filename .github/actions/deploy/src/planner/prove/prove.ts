@@ -25,8 +25,8 @@ import {
   type SimulatedClusterState,
 } from './fault.ts';
 import { invariantViolations } from './invariants.ts';
-import { nodeLeftBlacklisted } from './operation-invariants.ts';
 import { stateKey } from './state-key.ts';
+import { nodeLeftBlacklisted } from './step-invariants.ts';
 
 /** The commands whose plans are proved, because they promise to keep the cluster up. `stop`, for example, does not. */
 const PROVED_INTENTS: ReadonlySet<PlannerIntent> = new Set(['converge', 'restart', 'register', 'drop', 'reboot']);

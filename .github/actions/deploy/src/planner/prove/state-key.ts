@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { sqlReconcilers } from '../world/by-sql/table.ts';
-import { missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
+import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
+import { missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow, ObservedMachine, World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
 

@@ -1,9 +1,9 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { expectedSeconds } from '../plan/timeline.ts';
 import { pendingVersionChange, upgradeWarnings } from '../rules/upgrade.ts';
 import { roughDuration } from '../verify/time-span.ts';
-import { sqlReconcilers } from '../world/by-sql/table.ts';
+import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import { type ClusterView, readOnlyView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
 import { hasNewAddress } from '../world/moved-machines.ts';
 import { isProxy, isProxyOrMonitoringService } from '../world/placement.ts';

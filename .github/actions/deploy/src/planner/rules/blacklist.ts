@@ -1,4 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { blacklistEntriesForBackend, blacklistOfFrontend, frontendsAskedToBlacklist } from '../world/blacklists.ts';
 import {
@@ -10,8 +10,7 @@ import {
   isNodeUp,
   isSelectedAndReachable,
 } from '../world/cluster-view.ts';
-import { runsReleaseAtLeast } from '../world/graceful-exit.ts';
-import type { Operation } from '../world/operation.ts';
+import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
 import { nodeHostAndPort } from '../world/placement.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';

@@ -1,4 +1,4 @@
-import { objectStorageWriteTestOperations } from '../world/by-sql/volume.ts';
+import { objectStorageWriteTestOperations } from '../world/by-sql/reconcilers.ts';
 import {
   type ClusterView,
   type FeNode,

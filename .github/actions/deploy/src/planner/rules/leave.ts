@@ -1,4 +1,4 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../../base/error.ts';
 import {
   allFrontends,
@@ -19,8 +19,7 @@ import {
 } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
 import { type SafetyGate, votingFrontendRows, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
-import { leaderTransferOperations, withGracefulExit } from '../world/graceful-exit.ts';
-import { type Operation, sqlOperationForNode } from '../world/operation.ts';
+import { leaderTransferOperations, type Operation, sqlOperationForNode, withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import type { TableWithTooManyReplicas } from '../world/world.ts';
 import {

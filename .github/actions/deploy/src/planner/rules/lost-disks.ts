@@ -1,5 +1,5 @@
 import { DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '#compiler/contract/cluster-json.ts';
-import { capitalize, plural } from '#compiler/diagnostics/wording.ts';
+import { capitalize, plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../../base/error.ts';
 import {
   type BeNode,

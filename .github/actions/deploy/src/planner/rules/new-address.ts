@@ -1,6 +1,7 @@
 import type { Problem } from '../../base/error.ts';
 import { type ClusterView, isFrontend, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { majority } from '../world/gates.ts';
+import { memberEndpoint, renameHostSql } from '../world/member-rows.ts';
 import {
   backendsStayingAtOldAddress,
   formerAddress,
@@ -10,7 +11,6 @@ import {
   mustKeepTabletsOnReaddress,
   possibleOldBackendRows,
 } from '../world/moved-machines.ts';
-import { memberEndpoint, renameHostSql } from '../world/rows.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { nodeProblem, nodeStep, runStepsDecisionOrNull } from './rule.ts';
 

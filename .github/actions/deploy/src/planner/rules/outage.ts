@@ -1,4 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import {
   type BeNode,
   type ClusterNode,

@@ -17,7 +17,7 @@ import {
   selectedMachines,
 } from '../world/cluster-view.ts';
 import { maxBackendsDown, type SafetyGate, votingFrontendRows, whyAnyGateFails } from '../world/gates.ts';
-import { withGracefulExit } from '../world/graceful-exit.ts';
+import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { blacklistOperations } from './blacklist.ts';
 import { dataMissingProblem } from './lost-disks.ts';

@@ -28,12 +28,16 @@ import {
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand } from '../world/data-moves.ts';
 import { majority } from '../world/gates.ts';
-import { machineAddressOfMember } from '../world/host-names.ts';
+import { renameHostSql } from '../world/member-rows.ts';
 import { memoize } from '../world/memoize.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
-import { renameHostSql } from '../world/rows.ts';
 import { asFailingPostponedChange, type PostponedChange } from '../world/step.ts';
-import { areRowsFromUnmanagedFe, deployMarkerOfOtherCluster, undeclaredMembers } from '../world/strangers.ts';
+import {
+  areRowsFromUnmanagedFe,
+  deployMarkerOfOtherCluster,
+  machineAddressOfMember,
+  undeclaredMembers,
+} from '../world/unmatched-members.ts';
 import type { ObservedMachine, World } from '../world/world.ts';
 import { dataMissingProblem, lostDataProblems, lostStorageProblems } from './lost-disks.ts';
 import { unmovableDataProblems } from './move-data.ts';

@@ -13,10 +13,10 @@ import {
   requestIncludesService,
 } from '../world/cluster-view.ts';
 import { type SafetyGate, votesNeededToDropFollower, votingFrontendRows, whyGateFails } from '../world/gates.ts';
-import { machineAddressOfMember, membersRegisteredByHostName } from '../world/host-names.ts';
-import { memberEndpoint } from '../world/rows.ts';
+import { memberEndpoint } from '../world/member-rows.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
+import { machineAddressOfMember, membersRegisteredByHostName } from '../world/unmatched-members.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';
 import { stopFrontendIfQuorumHolds } from './leave.ts';
 import { describeOutageOfRestart } from './outage.ts';

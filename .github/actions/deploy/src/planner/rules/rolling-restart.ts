@@ -15,7 +15,7 @@ import {
 } from '../world/cluster-view.ts';
 import { needsDataCopyBeforeRestart } from '../world/data-moves.ts';
 import { majority, maxBackendsDown, maxComputeNodesDown, type SafetyGate, whyGateFails } from '../world/gates.ts';
-import { withGracefulExit } from '../world/graceful-exit.ts';
+import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { prependBlacklistOperations } from './blacklist.ts';
 import { awaitBackendsDrained, awaitDrains, drainBackends, removeBackends } from './leave.ts';

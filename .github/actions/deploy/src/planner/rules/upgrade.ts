@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { compareReleases, seriesOf } from '#compiler/releases/compare.ts';
+import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../../base/error.ts';
 import {

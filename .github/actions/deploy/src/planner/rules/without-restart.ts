@@ -1,7 +1,11 @@
 import { APP_ENV_FILE_NAME, type CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { SqlConfigDifference, SqlConfigReconciler } from '../world/by-sql/entry.ts';
+import type { SqlConfigDifference, SqlConfigReconciler } from '../world/by-sql/reconciler-types.ts';
+import {
+  SQL_RECONCILERS_BY_ACTION,
+  type SqlReconcilerStatement,
+  type SqlStepAction,
+} from '../world/by-sql/reconcilers.ts';
 import { canChangeSettingsLive } from '../world/by-sql/settings.ts';
-import { SQL_RECONCILERS_BY_ACTION, type SqlReconcilerStatement, type SqlStepAction } from '../world/by-sql/table.ts';
 import {
   type ClusterNode,
   type ClusterView,

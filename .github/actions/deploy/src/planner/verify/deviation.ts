@@ -1,5 +1,5 @@
 import { bracketIpv6 } from '#compiler/contract/address.ts';
-import type { SqlConfigDeviation } from '../world/by-sql/entry.ts';
+import type { SqlConfigDeviation } from '../world/by-sql/reconciler-types.ts';
 
 export type DeviationKind =
   | 'no-leader'

@@ -1,9 +1,8 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { reportedStartTime } from '../world/cluster-view.ts';
-import { isRestartUnseenByLeader } from '../world/liveness.ts';
+import { isRestartUnseenByLeader, memberEndpoint } from '../world/member-rows.ts';
 import { formerAddress } from '../world/moved-machines.ts';
 import { declaredEndpoint, servicePlacementsOf } from '../world/placement.ts';
-import { memberEndpoint } from '../world/rows.ts';
 import {
   type BackendRow,
   type ClusterStatusRows,

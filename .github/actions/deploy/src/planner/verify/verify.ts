@@ -1,9 +1,9 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
+import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { CLOCK_FIX, clockOffsetFromFrontends } from '../conditions/clock.ts';
 import { formatFixAdvice } from '../conditions/condition.ts';
 import { type ClusterView, frontendRoleDiffers, readOnlyView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
-import { isTimedOutAnswer } from '../world/liveness.ts';
+import { isTimedOutAnswer, leaderRow, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
 import {
   declaredAndReportedPorts,
   declaredEndpoint,
@@ -11,13 +11,12 @@ import {
   nodeHostAndPort,
   nodeServicesOf,
 } from '../world/placement.ts';
-import { leaderRow, memberEndpoint, nodeKindOfMember } from '../world/rows.ts';
 import {
   areRowsFromUnmanagedFe,
   deployMarkerOfOtherCluster,
   type UndeclaredMember,
   undeclaredMembers,
-} from '../world/strangers.ts';
+} from '../world/unmatched-members.ts';
 import {
   type BackendRow,
   type BeData,
@@ -29,11 +28,17 @@ import {
   nodeKey,
   type World,
 } from '../world/world.ts';
-import { blacklistDeviations, describeDrainProgress, lostDataDeviations } from './backends.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
-import { manuallyChangedSettingWarnings, sqlManagedConfigDeviations, unreadableSettingDeviations } from './settings.ts';
+import {
+  blacklistDeviations,
+  describeDrainProgress,
+  lostDataDeviations,
+  manuallyChangedSettingWarnings,
+  proxyAndMonitoringDeviations,
+  sqlManagedConfigDeviations,
+  unreadableSettingDeviations,
+} from './service-deviations.ts';
 import { roughDuration } from './time-span.ts';
-import { proxyAndMonitoringDeviations } from './tools.ts';
 import { unexpectedMemberChanges } from './unexpected-changes.ts';
 
 /**

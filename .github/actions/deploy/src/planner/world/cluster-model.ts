@@ -1,11 +1,11 @@
 import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { releaseOfImage } from '#compiler/releases/compare.ts';
+import { releaseOfImage } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow, updateFeData } from './build-world.ts';
-import { sqlStateOfNewCluster } from './by-sql/table.ts';
+import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
 import { majority } from './gates.ts';
 import { withStoppedContainer } from './machine-operations.ts';
+import { isVoter, leaderRow } from './member-rows.ts';
 import { backendPlacementOf, servicePlacementsOf } from './placement.ts';
-import { isVoter, leaderRow } from './rows.ts';
 import {
   type BackendRow,
   type BlacklistEntry,

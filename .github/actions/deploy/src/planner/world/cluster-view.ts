@@ -1,12 +1,11 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/compare.ts';
+import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { blacklistEntriesForBackend, blacklistedIds } from './blacklists.ts';
-import { hasHeartbeatSince, missesHeartbeats, newestHeartbeat } from './liveness.ts';
+import { hasHeartbeatSince, isVoter, missesHeartbeats, newestHeartbeat } from './member-rows.ts';
 import { memoize } from './memoize.ts';
 import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './placement.ts';
-import { isVoter } from './rows.ts';
 import {
   type BackendRow,
   type ClusterStatusRows,

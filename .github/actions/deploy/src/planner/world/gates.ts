@@ -1,4 +1,4 @@
-import { joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
+import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from './blacklists.ts';
 import {
   allBackends,
@@ -16,8 +16,8 @@ import {
   unhealthyBackends,
   unhealthyTabletBaseline,
 } from './cluster-view.ts';
+import { isVoter } from './member-rows.ts';
 import { movedBackends } from './moved-machines.ts';
-import { isVoter } from './rows.ts';
 import { type BackendRow, type FrontendRow, hasMetadataOfDroppedFe } from './world.ts';
 
 interface OneNode {

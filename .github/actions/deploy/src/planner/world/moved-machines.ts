@@ -9,10 +9,10 @@ import {
   isSelectedAndReachable,
   nodeDataMatchesClusterId,
 } from './cluster-view.ts';
-import { membersRegisteredByHostName } from './host-names.ts';
-import { missesHeartbeats, newestHeartbeat } from './liveness.ts';
+import { missesHeartbeats, newestHeartbeat } from './member-rows.ts';
 import { memoize } from './memoize.ts';
 import { backendPlacementOf, nodeServicesOf, servicePlacementsOf } from './placement.ts';
+import { membersRegisteredByHostName } from './unmatched-members.ts';
 import { type BackendRow, type FrontendRow, findReachedMachine, IPV4_MAPPED_PREFIX, type World } from './world.ts';
 
 /**

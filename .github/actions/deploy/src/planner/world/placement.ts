@@ -6,7 +6,7 @@ import type {
   CompiledHost,
   FeService,
 } from '#compiler/contract/cluster-json.ts';
-import { auxiliaryServiceKinds, auxiliaryServiceName } from '#compiler/monitoring/tool-kinds.ts';
+import { auxiliaryServiceKinds, auxiliaryServiceName } from '#compiler/monitoring/service-kinds.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { memoize } from './memoize.ts';
 import { type BackendRow, type Container, nodeKey } from './world.ts';

@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import {
   isMutableSetting,

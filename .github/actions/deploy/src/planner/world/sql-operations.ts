@@ -9,7 +9,7 @@ import {
   updateMachine,
   withNewLeader,
 } from './build-world.ts';
-import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/table.ts';
+import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/reconcilers.ts';
 import type { MetadataCheckpointPhase } from './cluster-view.ts';
 import {
   type BackendRow,

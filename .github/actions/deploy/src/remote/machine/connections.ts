@@ -1,8 +1,7 @@
 import { isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { withDeadline } from '../../base/deadline.ts';
+import { Semaphore, withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
-import { Semaphore } from '../../base/semaphore.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { sshForwardingDisabledError } from '../../planner/conditions/network.ts';
 import {

@@ -1,5 +1,5 @@
+import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
-import { Semaphore } from '../../base/semaphore.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/world.ts';
 import { execOnce } from '../ssh/connection-pool.ts';
@@ -8,7 +8,7 @@ import type { SshCredentials } from '../ssh/credentials.ts';
 import type { KnownHosts } from '../ssh/known-hosts.ts';
 import { parseImageEnv, parseJsonOrNull } from './command-output.ts';
 import inventoryScript from './inventory.sh';
-import type { InventoryByAddress, InventoryContainer, MachineInventory, RunningNode } from './machine-seen.ts';
+import type { InventoryByAddress, InventoryContainer, MachineInventory, RunningNode } from './inventory-types.ts';
 import { type ProbeQuestion, parseProbeAnswer, probeCommand } from './probe.ts';
 import { containerIdsInCgroups } from './processes.ts';
 

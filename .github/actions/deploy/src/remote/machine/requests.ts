@@ -12,11 +12,11 @@ import type { MachineOperation } from '../../planner/world/machine-operations.ts
 import { stopsService } from '../../planner/world/operation.ts';
 import { nodeServicesOf } from '../../planner/world/placement.ts';
 import { type DeployMarker, type LockOwner, UPGRADE_SETTING_NAMES } from '../../planner/world/world.ts';
-import type { SessionRequest } from './frames.ts';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
 import { serviceStateFolder } from './observation.ts';
 import rebootScript from './reboot.sh';
+import type { SessionRequest } from './request-channel.ts';
 
 /** An operation that the shell on a machine (session.sh) carries out while the run holds that machine's lock. */
 export type SessionOperation = Exclude<MachineOperation, { readonly kind: 'tryVolume' }>;

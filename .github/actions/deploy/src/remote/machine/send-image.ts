@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
-import { Semaphore } from '../../base/semaphore.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import type { SshConnection } from '../ssh/connection.ts';
 

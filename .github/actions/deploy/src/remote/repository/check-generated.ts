@@ -4,15 +4,15 @@ import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { otherClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
-import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import {
   compareWithCompiled,
   type FileDifference,
   filesOfLastCompile,
   type GeneratedFileOnDisk,
+  gitPatch,
 } from '#compiler/stale/difference.ts';
-import { gitPatch } from '#compiler/stale/render.ts';
 import { DeployError } from '../../base/error.ts';
 
 /** The difference between `generated/` and what the cluster file compiles to. */

@@ -1,8 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { jsonField } from '#compiler/contract/unchecked-json.ts';
-import { compareReleases, releaseWithoutBuild } from '#compiler/releases/compare.ts';
-import type { IrreversibleSetting } from '#compiler/releases/release-table.ts';
+import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
+import { compareReleases, type IrreversibleSetting, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { settingsBlockingDowngrade } from '#compiler/releases/upgrade-path.ts';
 import type { World } from '../../planner/world/world.ts';
 import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';

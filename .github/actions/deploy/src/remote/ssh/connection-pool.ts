@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { Semaphore } from '../../base/semaphore.ts';
+import { Semaphore } from '../../base/async-limits.ts';
 import {
   type ExecLimits,
   type ExecResult,

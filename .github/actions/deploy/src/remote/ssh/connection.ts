@@ -1,7 +1,7 @@
 import type { Duplex, Readable, Writable } from 'node:stream';
 import type { Client, ClientChannel } from 'ssh2';
 import { hostPort } from '#compiler/contract/address.ts';
-import { withDeadline } from '../../base/deadline.ts';
+import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { ALLOW_FORWARDING_HINT } from '../../planner/conditions/network.ts';
 import { sshHostName } from './known-hosts.ts';

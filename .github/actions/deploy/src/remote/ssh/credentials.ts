@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AnyAuthMethod } from 'ssh2';
 import { keyFingerprint } from './known-hosts.ts';
-import type { LoginKey } from './own-key.ts';
-import { readPrivateKey } from './private-key.ts';
+import { type LoginKey, readPrivateKey } from './login-key.ts';
 
 /**
  * How many keys can be offered without risk. Hardened SSH servers end a login after three or four wrong keys, others

@@ -1,5 +1,5 @@
 import { createHash, createHmac } from 'node:crypto';
-import { normalizeToAscii } from '#compiler/source/character-name.ts';
+import { normalizeToAscii } from '#compiler/source/file-characters.ts';
 import { DeployError } from '../../base/error.ts';
 import { readSshStrings } from './ssh-string.ts';
 

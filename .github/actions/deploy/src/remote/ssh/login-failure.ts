@@ -9,7 +9,7 @@ import {
   type SshKeyNegotiator,
 } from './credentials.ts';
 import { sshHostName } from './known-hosts.ts';
-import type { LoginKey } from './own-key.ts';
+import type { LoginKey } from './login-key.ts';
 
 /** A machine's address with its SSH settings. */
 export type SshTarget = SshAccess & { readonly address: string };

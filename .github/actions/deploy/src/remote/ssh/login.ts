@@ -2,7 +2,7 @@ import { connect as openSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import ssh2, { type Client, type ConnectConfig } from 'ssh2';
-import { withDeadline } from '../../base/deadline.ts';
+import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import type { SshCounters } from './counters.ts';
 import { type Keyring, keyringOf, type SshCredentials, SshKeyNegotiator } from './credentials.ts';
@@ -19,7 +19,7 @@ import {
   type SshTarget,
   sshCancelledError,
 } from './login-failure.ts';
-import type { LoginKey } from './own-key.ts';
+import type { LoginKey } from './login-key.ts';
 
 export interface SshLoginOptions {
   readonly credentials: SshCredentials;

@@ -1,13 +1,13 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { addressKind } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
+import { renameHostSql } from '../../planner/world/member-rows.ts';
 import { operationText } from '../../planner/world/operation.ts';
-import { renameHostSql } from '../../planner/world/rows.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
 import { areUpgradeSettingsEqual, IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/world.ts';
-import { changesClusterMetadata, metadataStatementHandlerFor } from './by-sql.ts';
 import type { SqlConnection } from './client.ts';
 import { type FeConnectionSettings, type FeLoginResult, withFeLogin } from './login.ts';
+import { changesClusterMetadata, metadataStatementHandlerFor } from './metadata-statements.ts';
 import {
   checkSqlAddress,
   type NodeStatement,

@@ -6,7 +6,7 @@ import {
   knownValue,
   unknownWithReason,
 } from '../../planner/world/world.ts';
-import { isPortClosed } from '../ssh/closed-port.ts';
+import { isPortClosed } from '../ssh/tcp.ts';
 import type { SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, withFeConnection } from './cluster-state.ts';
 import { type RetryPolicy, withRetries } from './retry.ts';

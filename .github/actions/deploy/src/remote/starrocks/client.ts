@@ -1,6 +1,6 @@
 import type { Duplex, Readable } from 'node:stream';
 import { type Connection, createConnection, type Query } from 'mysql2';
-import { withDeadline } from '../../base/deadline.ts';
+import { withDeadline } from '../../base/async-limits.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 import { type SqlRow, unreadableAnswerError } from './rows.ts';
 import { classifySqlError, SqlFailure } from './sql-failure.ts';

@@ -1,29 +1,27 @@
 import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { AuxiliaryServiceKind } from '#compiler/contract/cluster-json.ts';
-import { withDeadline } from '../../base/deadline.ts';
+import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { majority } from '../../planner/world/gates.ts';
-import { timedOutAnswer } from '../../planner/world/liveness.ts';
+import { isVoter, leaderRow, timedOutAnswer } from '../../planner/world/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import { isVoter, leaderRow } from '../../planner/world/rows.ts';
 import {
   type ClusterStatusRows,
   type KnownOrUnknown,
   knownValue,
   unknownWithReason,
 } from '../../planner/world/world.ts';
-import { isPortClosed } from '../ssh/closed-port.ts';
-import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './by-sql.ts';
+import { isPortClosed } from '../ssh/tcp.ts';
 import type { SqlConnection } from './client.ts';
 import { checkDeployRights } from './deploy-user.ts';
-import { httpGet } from './http-get.ts';
 import { type FeConnectionSettings, isPasswordError, logInToFe, type SqlAccount } from './login.ts';
+import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './metadata-statements.ts';
+import { httpGet } from './node-http.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { parseTabletCounts, type TabletCounts } from './replicas.ts';
-import { parseFrontendRows } from './rows.ts';
+import { addLastTabletReportTime, parseFrontendRows, parseMembersInUtc, SET_TIME_ZONE_UTC_SQL } from './rows.ts';
 import { errorMessageWithoutPeriod, SqlFailure } from './sql-failure.ts';
-import { addLastTabletReportTime, parseMembersInUtc, SET_TIME_ZONE_UTC_SQL } from './time-zones.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */
 export interface MachineRoute {

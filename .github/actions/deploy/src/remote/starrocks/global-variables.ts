@@ -1,7 +1,7 @@
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 import { VARIABLES_SET_BY_NEW_CLUSTER } from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../../base/error.ts';
-import { type SetVariablesStatement, variableHasValue } from '../../planner/world/by-sql/variables.ts';
+import { type SetVariablesStatement, variableHasValue } from '../../planner/world/by-sql/reconcilers.ts';
 import type { GlobalVariable } from '../../planner/world/world.ts';
 import type { SqlConnection } from './client.ts';
 import { sqlLiteral, sqlName } from './quoting.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hostPort } from '#compiler/contract/address.ts';
-import { withDeadline } from '../../base/deadline.ts';
+import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { connectSql, type InteractiveSqlConnection, type StatementResult } from './client.ts';
 import { type MachineRoute, observeCluster } from './cluster-state.ts';

@@ -1,18 +1,21 @@
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { BeService, ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
+import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
-import { Semaphore } from '../../base/semaphore.ts';
+import { variablesToRead } from '../../planner/world/by-sql/reconcilers.ts';
 import type { SetSettingsStatement } from '../../planner/world/by-sql/settings.ts';
-import { variablesToRead } from '../../planner/world/by-sql/variables.ts';
 import { allBackends, allFrontends, readOnlyView } from '../../planner/world/cluster-view.ts';
-import { runsReleaseAtLeast } from '../../planner/world/graceful-exit.ts';
-import { statementWithRegisteredAddress, withBackendAddressesFromConfig } from '../../planner/world/host-names.ts';
+import { runsReleaseAtLeast } from '../../planner/world/operation.ts';
 import { isProxyOrMonitoringService, nodeServicesOf, servicePlacementsOf } from '../../planner/world/placement.ts';
 import type { RunningSettings } from '../../planner/world/setting-drift.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
-import { deployMarkerOfOtherCluster } from '../../planner/world/strangers.ts';
 import type { UnhealthyTablet } from '../../planner/world/unhealthy-tablets.ts';
+import {
+  deployMarkerOfOtherCluster,
+  statementWithRegisteredAddress,
+  withBackendAddressesFromConfig,
+} from '../../planner/world/unmatched-members.ts';
 import { isVirtualIpHeldByCluster, virtualIpOf } from '../../planner/world/virtual-ip.ts';
 import {
   type ClusterStatusRows,
@@ -27,7 +30,7 @@ import {
   unknownWithReason,
   type World,
 } from '../../planner/world/world.ts';
-import { isPortClosed } from '../ssh/closed-port.ts';
+import { isPortClosed } from '../ssh/tcp.ts';
 import { applyStatement, handLeadershipOver } from './apply-statement.ts';
 import { type BlacklistKind, changeBlacklist, observeBlacklist } from './blacklist.ts';
 import type { SqlConnection } from './client.ts';
@@ -55,8 +58,13 @@ import {
   readUpgradeSettings,
 } from './read-settings.ts';
 import { connectToFirstReachable } from './retry.ts';
-import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
-import { type ProgressAndAbortOptions, RunningLoadsWaiter, readOpenLoads } from './running-loads.ts';
+import {
+  observeRunningJobs,
+  type ProgressAndAbortOptions,
+  type RunningJobs,
+  RunningLoadsWaiter,
+  readOpenLoads,
+} from './running-jobs.ts';
 import { checkStorage } from './storage-check.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 import type { LowReplicaTables } from './survey-types.ts';
@@ -65,8 +73,9 @@ import {
   findTablesDefinedWithFewReplicas,
   findTablesWithLowReplicaPartitions,
   findTablesWithTooManyReplicas,
+  readTabletCloneError,
+  readUnhealthyTablets,
 } from './table-replicas.ts';
-import { readTabletCloneError, readUnhealthyTablets } from './unhealthy-tablets.ts';
 
 /** How a run reaches the nodes of the cluster. */
 interface ClusterRoutes {

@@ -3,7 +3,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
 import { passwordHash } from '../../base/safe-text/password-hash.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import { isPortClosed } from '../ssh/closed-port.ts';
+import { isPortClosed } from '../ssh/tcp.ts';
 import { connectSql, type SqlConnection } from './client.ts';
 import { SqlFailure } from './sql-failure.ts';
 import type { VolumeSettings } from './storage-volume.ts';

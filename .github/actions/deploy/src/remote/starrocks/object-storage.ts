@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import aws4 from 'aws4';
-import { withDeadline } from '../../base/deadline.ts';
+import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import type { MachineRoute } from './cluster-state.ts';
 import { endpointWithScheme, S3_INSTANCE_CREDENTIALS_OFF, type VolumeSettings } from './storage-volume.ts';

@@ -10,7 +10,7 @@ import {
   knownValue,
   unknownWithReason,
 } from '../../planner/world/world.ts';
-import { dialTcp } from '../ssh/dial.ts';
+import { dialTcp } from '../ssh/tcp.ts';
 import { connectSql, type SqlCredentials } from './client.ts';
 import {
   parseGlobalVariables,
@@ -20,7 +20,7 @@ import {
 } from './global-variables.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { parseTabletCounts, tabletHealthOf } from './replicas.ts';
-import { type SqlRow, sessionHasRole } from './rows.ts';
+import { parseMembersInUtc, SET_TIME_ZONE_UTC_SQL, type SqlRow, sessionHasRole } from './rows.ts';
 import { bareStarRocksErrorText } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 import {
@@ -46,7 +46,6 @@ import type {
   SurveyLimits,
 } from './survey-types.ts';
 import { findLowReplicaTablesAsNonAdmin } from './table-replicas.ts';
-import { parseMembersInUtc, SET_TIME_ZONE_UTC_SQL } from './time-zones.ts';
 
 export const SURVEY_LIMITS: SurveyLimits = {
   time: 60_000,

@@ -12,7 +12,7 @@ import {
   type UserName,
   userIdentitySql,
 } from './grants.ts';
-import { isSqlRefusal, type Queryable, type SqlChange } from './send-changes.ts';
+import { isSqlRefusal, type Queryable, type SqlChange } from './sql-changes.ts';
 
 export interface SqlRole {
   readonly name: string;

@@ -1,4 +1,4 @@
-import { joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
+import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import { parseDataTables, SHOW_PROC_DBS, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import type { ClusterSql } from '../starrocks/cluster-sql.ts';
@@ -24,15 +24,15 @@ import {
 import { userIdentitySql } from './grants.ts';
 import { readResourceGroups, resourceGroupChanges } from './resource-groups.ts';
 import { recreateRoutineLoadInstructions } from './routine-loads.ts';
+import { executeSqlChangesWithRetry, type Queryable, rejectedSqlChangeMessage, type SqlChange } from './sql-changes.ts';
 import {
-  executeSqlChangesWithRetry,
-  type Queryable,
-  rejectedSqlChangeMessage,
-  type SqlChange,
-} from './send-changes.ts';
-import { readTableSettings, tableSettingChanges } from './table-settings.ts';
+  createViewSqlChange,
+  hasHiddenPassword,
+  readTableSettings,
+  tableSettingChanges,
+  viewLabelForMessages,
+} from './tables-and-views.ts';
 import { readGlobalVariableValues, setGlobalVariableChanges } from './variables.ts';
-import { createViewSqlChange, hasHiddenPassword, viewLabelForMessages } from './views.ts';
 
 interface TargetCluster {
   readonly sql: Pick<ClusterSql, 'query' | 'close'>;

@@ -6,15 +6,20 @@ import {
   showTablesStatement,
 } from '../../../remote/starrocks/replicas.ts';
 import type { ClusterSql } from '../starrocks/cluster-sql.ts';
-import { isTestRestoreDatabase } from '../starrocks/proof-database.ts';
+import { isTestRestoreDatabase } from '../starrocks/test-restore-data.ts';
 import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
 import { type Grant, isGrantOnTable } from './grants.ts';
 import { filterClassifiersByDatabase, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
 import { type RoutineLoad, readRoutineLoads } from './routine-loads.ts';
-import { isSqlRefusal, type Queryable, sqlRefusalReason } from './send-changes.ts';
-import { readTableSettings, showCreateTable, type TableName, type TableSettings } from './table-settings.ts';
+import { isSqlRefusal, type Queryable, sqlRefusalReason } from './sql-changes.ts';
+import {
+  readTableSettings,
+  showCreateTable,
+  type TableName,
+  type TableSettings,
+  type ViewDefinition,
+} from './tables-and-views.ts';
 import { type GlobalVariables, readGlobalVariableValues, readNonDefaultVariables } from './variables.ts';
-import type { ViewDefinition } from './views.ts';
 
 /**
  * The users, grants, views and settings of a cluster. A backup stores them itself, because StarRocks' snapshots omit

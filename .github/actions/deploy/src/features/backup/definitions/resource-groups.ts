@@ -1,6 +1,6 @@
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
-import type { Queryable, SqlChange } from './send-changes.ts';
+import type { Queryable, SqlChange } from './sql-changes.ts';
 
 /** A rule that assigns queries to a resource group. `db` and `query_type` may have several values. */
 export type ResourceGroupClassifier = Readonly<Record<string, readonly string[]>>;

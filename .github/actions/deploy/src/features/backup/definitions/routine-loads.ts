@@ -1,6 +1,6 @@
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
-import { isSqlRefusal, type Queryable } from './send-changes.ts';
-import type { TableName } from './table-settings.ts';
+import { isSqlRefusal, type Queryable } from './sql-changes.ts';
+import type { TableName } from './tables-and-views.ts';
 
 type Properties = Readonly<Record<string, string>>;
 

@@ -4,7 +4,7 @@ import {
   SHOW_VERBOSE_VARIABLES,
   setGlobalStatement,
 } from '../../../remote/starrocks/global-variables.ts';
-import type { Queryable, SqlChange } from './send-changes.ts';
+import type { Queryable, SqlChange } from './sql-changes.ts';
 
 /** Global variables by name. */
 export type GlobalVariables = Readonly<Record<string, string>>;

@@ -1,4 +1,4 @@
-import { Semaphore } from '../../../base/semaphore.ts';
+import { Semaphore } from '../../../base/async-limits.ts';
 import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
 import { BucketClient, type BucketClientOptions } from './bucket-client.ts';
 import {

@@ -1,5 +1,9 @@
-import { isAtLeast, releaseWithoutBuild, seriesOf } from '#compiler/releases/compare.ts';
-import { FIRST_RELEASES_MASKING_BUCKET_KEYS } from '#compiler/releases/release-table.ts';
+import {
+  FIRST_RELEASES_MASKING_BUCKET_KEYS,
+  isAtLeast,
+  releaseWithoutBuild,
+  seriesOf,
+} from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../../base/error.ts';
 import { usesMachineCredentials } from '../../../remote/starrocks/object-storage.ts';
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';

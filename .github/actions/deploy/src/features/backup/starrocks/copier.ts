@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/wording.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
 import {

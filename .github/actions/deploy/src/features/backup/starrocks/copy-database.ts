@@ -8,7 +8,7 @@ import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sq
 import type { BackupBucket } from './backup-bucket.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import type { CopiedDatabase, OmittedTableOrDatabase } from './manifest.ts';
-import { countPartitionRows, type RowCounts, stillValidRowCounts } from './row-counts.ts';
+import { countPartitionRows, type RowCounts, stillValidRowCounts } from './partitions.ts';
 import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from './snapshot-info.ts';
 import {
   beginSnapshot,

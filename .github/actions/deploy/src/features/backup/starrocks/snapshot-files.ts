@@ -3,7 +3,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { DeployError } from '../../../base/error.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import type { BackupManifest, MissingOrChangedFiles, SnapshotFileList, StoredObject } from './manifest.ts';
-import type { RowCounts } from './row-counts.ts';
+import type { RowCounts } from './partitions.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts';
 
 /** Identifies a StarRocks snapshot in the bucket, and the backup in whose folder the list of its files is stored. */

@@ -5,7 +5,7 @@ import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import type { OmittedTableOrDatabase } from './manifest.ts';
-import type { RowCounts } from './row-counts.ts';
+import type { RowCounts } from './partitions.ts';
 
 export interface Database {
   readonly name: string;

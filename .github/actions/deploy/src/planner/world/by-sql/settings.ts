@@ -12,7 +12,7 @@ import { confPath } from '../live-changes.ts';
 import { nodeHostAndPort } from '../placement.ts';
 import { settingDriftOfNode, withSettingDriftCleared } from '../setting-drift.ts';
 import { type Container, type LiveSettingChange, nodeKey, type World } from '../world.ts';
-import type { SqlConfigDifference, SqlConfigReconciler } from './entry.ts';
+import type { SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 
 /** Changes settings of a running node until its process ends. An FE passes them on to all other FEs. */
 export interface SetSettingsStatement {

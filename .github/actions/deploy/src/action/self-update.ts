@@ -1,0 +1,97 @@
+import { readFileSync } from 'node:fs';
+import { DeployError } from '../base/error.ts';
+import { runProgram } from '../base/run-program.ts';
+import { isUnmigratedTemplateRepository, prepareUpdate, workflowPatch } from '../features/install/repository-update.ts';
+import { type CommitFile, commitToBranch, lastPullRequest } from '../remote/github/branch.ts';
+import {
+  createGitHubClient,
+  type GitHub,
+  GitHubError,
+  gitHubApiUrl,
+  type ProcessEnvironment,
+} from '../remote/github/client.ts';
+import { reviewChangesSinceCommit } from '../remote/repository/compare-commits.ts';
+import { repositoryClusters } from '../remote/repository/repository-clusters.ts';
+import { selfUpdatePullRequestBody, selfUpdatePullRequestTitle } from '../report/self-update-pull-request.ts';
+
+const BRANCH = 'starrocks-ha/update';
+
+/**
+ * Looks for a newer release of this program, and opens or updates one pull request with it.
+ * @returns one sentence about it
+ * @throws DeployError E_RELEASE, E_GITHUB…
+ */
+export async function openSelfUpdatePullRequest(
+  knownHosts: string,
+  token: string,
+  env: ProcessEnvironment,
+): Promise<string> {
+  const repository = env['GITHUB_REPOSITORY'] ?? '';
+  const from = { folder: '.', source: '', sha256: null, mayWriteWorkflows: false };
+  if (isUnmigratedTemplateRepository('.'))
+    return 'This repository was made from the template. To get newer releases, run `starrocks-ha migrate` in it once.';
+  const found = await prepareUpdate(from, { ...env, GITHUB_TOKEN: token });
+  if (found === null) return 'This repository has the newest release already.';
+  try {
+    const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+    const last = await lastPullRequest(github, repository.split('/')[0] ?? '', BRANCH);
+    const title = selfUpdatePullRequestTitle(found.to);
+    // Somebody closed the pull request for this release, so do not propose the release again.
+    if (last?.state === 'closed' && last.title === title)
+      return `Pull request #${last.number} was closed, so ${found.to} is left out.`;
+    const parent = (await git('rev-parse', 'HEAD')).trim();
+    await found.apply();
+    const clusters = repositoryClusters('.').map(({ generated }) =>
+      reviewChangesSinceCommit(parent, { generated, knownHosts }),
+    );
+    const reviews = (await Promise.all(clusters)).map(compared => compared.found);
+    const patches = found.plan.byHand.map(workflowPatch);
+    const body = selfUpdatePullRequestBody({ ...found, patches, reviews, base: parent });
+    await commitToBranch(github, { branch: BRANCH, parent, message: title, files: await changedFiles() });
+    if (last?.state === 'open') {
+      await github.patch(`pulls/${last.number}`, { title, body });
+      return `Pull request #${last.number} was updated: ${title}.`;
+    }
+    return `Pull request #${await open(github, { title, body }, env)} was opened: ${title}.`;
+  } finally {
+    found.close();
+  }
+}
+
+async function open(github: GitHub, text: { title: string; body: string }, env: ProcessEnvironment): Promise<number> {
+  const base = env['GITHUB_REF_NAME'] ?? 'main';
+  const made = await github.post<{ number: number }>('pulls', { ...text, head: BRANCH, base }).catch(error => {
+    if (!(error instanceof GitHubError) || error.status !== 403) throw error;
+    throw new DeployError({
+      ...error.problem,
+      hint: 'In the settings of the repository, under Actions, General, allow GitHub Actions to create pull requests.',
+    });
+  });
+  return made.number;
+}
+
+/** Finds what the update changed on the disk. */
+async function changedFiles(): Promise<CommitFile[]> {
+  await git('add', '--all');
+  const raw = await git('diff', '--cached', '--raw', '--no-renames', '--abbrev=40', '-z', 'HEAD');
+  // git prints two fields for each file, each ended by a NUL: `:100644 100755 SHA SHA M`, then the path.
+  const words = raw.split('\0');
+  const files: CommitFile[] = [];
+  for (let at = 0; at + 1 < words.length; at += 2) {
+    const [, mode = '', , , status] = (words[at] ?? '').split(' ');
+    const path = words[at + 1] ?? '';
+    const text = status === 'D' ? null : readFileSync(path, 'utf8');
+    files.push({ path, mode: mode === '100755' ? mode : '100644', text });
+  }
+  return files;
+}
+
+async function git(...words: readonly string[]): Promise<string> {
+  const { exitCode, stdout, stderr } = await runProgram('git', [...words]);
+  if (exitCode === 0) return stdout;
+  throw new DeployError({
+    code: 'E_GIT',
+    message: `git ${words[0]} failed: ${stderr.trim()}`,
+    hint: 'The job needs a checkout of the repository.',
+  });
+}

@@ -1,0 +1,62 @@
+import { setMaxListeners } from 'node:events';
+
+/** The time limit of `withDeadline`, with the error to throw when it ends, and the signals that end the wait early. */
+interface Bounds {
+  readonly ms: number;
+  readonly late: () => Error;
+  readonly stops?: readonly (readonly [signal: AbortSignal, reason: () => Error])[];
+}
+
+/**
+ * Returns the result of `work`, or rejects as soon as the time limit ends or a stop signal fires. This does not cancel
+ * `work`: the caller has to close the stream that `work` waits on.
+ */
+export function withDeadline<T>(work: Promise<T>, { ms, late, stops = [] }: Bounds): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const undo: (() => void)[] = [];
+    const timer = setTimeout(() => settle(() => reject(late())), ms);
+    const settle = (act: () => void) => {
+      clearTimeout(timer);
+      for (const one of undo) one();
+      act();
+    };
+    for (const [signal, reason] of stops) {
+      const stop = () => settle(() => reject(reason()));
+      if (signal.aborted) {
+        stop();
+        continue;
+      }
+      // Lift the limit on listeners: all operations of a run listen to the same signal, and Node warns of a leak above
+      // ten.
+      setMaxListeners(0, signal);
+      signal.addEventListener('abort', stop);
+      undo.push(() => signal.removeEventListener('abort', stop));
+    }
+    work.then(
+      value => settle(() => resolve(value)),
+      error => settle(() => reject(error)),
+    );
+  });
+}
+
+/** Runs no more than `width` tasks at the same time; the others start in the order in which they came. */
+export class Semaphore {
+  #free: number;
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(width: number) {
+    this.#free = Math.max(1, width);
+  }
+
+  async run<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#free > 0) this.#free -= 1;
+    else await new Promise<void>(resolve => this.#waiting.push(resolve));
+    try {
+      return await work();
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#free += 1;
+      else next();
+    }
+  }
+}

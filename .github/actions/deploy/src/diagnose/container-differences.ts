@@ -1,0 +1,370 @@
+import { parse } from 'yaml';
+import { isHostNameRatherThanIp, isIpv6, shortIpv6 } from '#compiler/contract/address.ts';
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { GRACEFUL_RESTART_CONF_DEFAULTS } from '#compiler/emit/conf.ts';
+import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
+import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
+import { isFeDefault } from '#compiler/releases/known-settings.ts';
+import { settingDefault } from '#compiler/releases/live-settings.ts';
+import { isReservedEnvName } from '#compiler/rules/environment.ts';
+import { holdsSecret, secretProperties } from '#compiler/rules/secret-detection.ts';
+import { heapMib, javaOptionsOf, parseCompiledConf, parseHandWrittenConf } from '../planner/world/conf-values.ts';
+import { isComputeService, nodeServicesOf } from '../planner/world/placement.ts';
+import { type HandMadeContainer, knownValue, type World } from '../planner/world/world.ts';
+import type { DesiredState } from '../remote/repository/desired-state.ts';
+
+/**
+ * Matches the conf keys that are ignored when a manually started container is compared with cluster.yaml. This tool
+ * decides where logs go and how they roll, so a difference there must not keep it from taking over a cluster.
+ */
+const IGNORED_KEY =
+  /^(sys_log_|audit_log_|internal_log_|big_query_log_|dump_log_|profile_log_|log_roll_|LOG_DIR|DATE|JAVA_OPTS|JAVA_HOME)/;
+
+/**
+ * Matches the keys that set how long an FE keeps its logs. A value that the user has set is compared, so that the new
+ * container does not delete logs sooner.
+ */
+const LOG_RETENTION_KEY = /_log_(delete_age|roll_num|roll_interval)$|^(profile_)?log_roll_size_mb$/;
+
+/**
+ * The be.conf key of the folder to which queries spill. Its value is a path inside the container, so it is compared
+ * separately, through the container's mounts.
+ */
+const SPILL_KEY = 'spill_local_storage_dir';
+
+/** Matches JVM options that can be replaced with ours without harm, such as the garbage collector and the JVM's log. */
+const HARMLESS_JVM_OPTION = /^-(Xm[ns]|Xss|Xlog|XX:(\+Use\w+GC$|ErrorFile=)|Dlog4j2\.formatMsgNoLookups=)/;
+
+/**
+ * Records for each manually started container how it differs from the container that a deploy would create. Compares
+ * the conf files value by value, with variables expanded, and the containers' Docker settings.
+ */
+export function compareUnmanagedContainersWithConfig(desired: DesiredState, world: World): World {
+  const backends = desired.cluster.hosts.flatMap(({ be }) => be.filter(one => !isComputeService(one))).length;
+  const hosts = Object.entries(world.hosts).map(([address, answer]) => {
+    if (!answer.known || answer.value.by_hand.length === 0) return [address, answer] as const;
+    const files = desired.files.get(address) ?? new Map<string, Buffer>();
+    const by_hand = answer.value.by_hand.map(hand => ({
+      ...hand,
+      conf_differs: [
+        ...confDifferences(hand, files, { release: desired.cluster.version, address, backends }),
+        ...containerDifferences(hand, composeOf(files), secretNames(desired, address, hand.service)),
+      ],
+    }));
+    return [address, knownValue({ ...answer.value, by_hand })] as const;
+  });
+  return { ...world, hosts: Object.fromEntries(hosts) };
+}
+
+/** Returns the names of the environment variables through which a deploy passes secrets to this service. */
+const secretNames = ({ cluster }: DesiredState, address: string, name: string): readonly string[] =>
+  cluster.hosts
+    .filter(host => host.address === address)
+    .flatMap(nodeServicesOf)
+    .flatMap(service => (service.name === name ? Object.keys(service.secrets ?? {}) : []));
+
+const composeOf = (files: ReadonlyMap<string, Buffer>): string =>
+  files.get('docker-compose.yml')?.toString('utf8') ?? '';
+
+function confDifferences(
+  hand: HandMadeContainer,
+  files: ReadonlyMap<string, Buffer>,
+  place: Omit<SettingContext, 'kind'>,
+): string[] {
+  const service = hand.service as ServiceName;
+  const name = service.replace('starrocks-', '');
+  const kind = name.startsWith('fe') ? 'fe' : 'be';
+  const text = files.get(`conf/${name}/${name.replace(/-\d+$/, '')}.conf`)?.toString('utf8');
+  if (text === undefined) return [];
+  if (hand.conf === null) return [`its ${kind}.conf could not be read`];
+  const env = parseCompiledConf(files.get(`${service}.env`)?.toString('utf8') ?? '', {});
+  const wanted = parseCompiledConf(text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...Object.fromEntries(env) });
+  const found = parseHandWrittenConf(kind, hand.conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
+  const kept = (key: string): boolean => kind === 'fe' && LOG_RETENTION_KEY.test(key) && found.has(key);
+  const ours = (key: string): boolean => (IGNORED_KEY.test(key) && !kept(key)) || key === SPILL_KEY;
+  const spill = found.get(SPILL_KEY) ?? '';
+  const names = new Set([...wanted.keys(), ...found.keys()].filter(key => !ours(key)));
+  const values = [...names]
+    .filter(key => !isEquivalentSetting(key, found.get(key), wanted.get(key), { kind, ...place }))
+    .filter(key => !(found.has(key) && isSecretPlaceholder(wanted.get(key))))
+    .map(key => `${kind}.conf: ${key} is ${maskedValue(key, found)} instead of ${maskedValue(key, wanted)}`);
+  return [
+    ...values,
+    ...(spill === wanted.get(SPILL_KEY) ? [] : describeSpillFolderMismatch(hand, composeOf(files), spill)),
+    ...(kind === 'fe' ? heapDifference(heapMib(wanted), heapMib(found)) : []),
+    ...lostOptionsDifference(kind, extraJvmOptions(kind, wanted, found)),
+  ];
+}
+
+/**
+ * Whether a compiled conf value stands for a secret from `fe_secrets` or `be_secrets`. Such a value cannot be compared,
+ * because only a deploy has the secret.
+ */
+const isSecretPlaceholder = (value = ''): boolean => value.startsWith('${SECRET_');
+
+/**
+ * Returns a conf value for a report, or the words `a secret`: more people read reports than the machines' conf files.
+ */
+const maskedValue = (key: string, conf: ReadonlyMap<string, string>): string =>
+  conf.has(key) && holdsSecret(key, conf.get(key) ?? '') ? 'a secret' : (conf.get(key) ?? 'unset');
+
+/**
+ * Returns the JVM options that an existing node's conf (`found`) has and the compiled conf (`wanted`) lacks, such as
+ * those for Kerberos, agents and opened packages. Leaves out the heap size of an FE, and options that can be dropped
+ * without harm.
+ */
+export function extraJvmOptions(
+  kind: 'fe' | 'be',
+  wanted: ReadonlyMap<string, string>,
+  found: ReadonlyMap<string, string>,
+): string[] {
+  const ours = javaOptions(wanted);
+  const told = (option: string): boolean =>
+    !HARMLESS_JVM_OPTION.test(option) && !(kind === 'fe' && option.startsWith('-Xmx'));
+  return javaOptions(found).filter(option => !ours.includes(option) && told(option));
+}
+
+function lostOptionsDifference(kind: 'fe' | 'be', lost: readonly string[]): string[] {
+  if (lost.length === 0) return [];
+  const masked = lost.map(option => (secretProperties(option).length > 0 ? option.replace(/=.*/, '=***') : option));
+  return [`${kind}.conf: the JVM would lose ${masked.join(' ')}; keep it with \`${kind}_java_options\``];
+}
+
+const javaOptions = (conf: ReadonlyMap<string, string>): string[] =>
+  javaOptionsOf(conf)
+    .split(/[\s"']+/)
+    .filter(option => /^--?[a-z]/i.test(option));
+
+/** Reports a different heap size: the next restart would use the compiled size, which may not fit on the machine. */
+const heapDifference = (wanted: number, found: number): string[] =>
+  wanted === found ? [] : [`fe.conf: the heap (-Xmx) is ${found} MiB instead of ${wanted} MiB`];
+
+/** The node whose setting is compared, and its cluster. */
+interface SettingContext {
+  readonly kind: 'fe' | 'be';
+  readonly release: string;
+  readonly address: string;
+  /** Number of BEs in the cluster. */
+  readonly backends: number;
+}
+
+/** Defaults of the keys that the compiler writes into be.conf (config.h). */
+const BE_DEFAULTS: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(bePortNames.map(name => [name, String(defaultPort(name))])),
+  mem_limit: '90%',
+};
+
+const RESTART_SETTINGS = new Map<string, string>(Object.entries(GRACEFUL_RESTART_CONF_DEFAULTS));
+
+/** Keys whose values are paths in the container. The folders on the machine are compared instead of these paths. */
+const FOLDER_KEYS = new Set(['meta_dir', 'storage_root_path']);
+
+/**
+ * Whether a node would run in the same way with either value. A missing value means StarRocks' default.
+ * @param found value in the conf file of the hand-made container
+ * @param wanted value in the compiled one
+ */
+export function isEquivalentSetting(
+  key: string,
+  found: string | undefined,
+  wanted: string | undefined,
+  { kind, release, address, backends }: SettingContext,
+): boolean {
+  if (found === wanted || FOLDER_KEYS.has(key)) return true;
+  // This setting makes no difference: a deploy drops a decommissioned BE itself, whether or not StarRocks would.
+  if (key === 'drop_backend_after_decommission') return true;
+  // This tool tunes some settings to make restarts smoother. They count as equal if the user has left them at their
+  // default, because the node then loses nothing by taking our value.
+  if (wanted !== undefined && wanted === RESTART_SETTINGS.get(key))
+    return found === undefined || found === settingDefault(kind, key, release);
+  // A node that is registered by name uses the address of that name, whatever the networks are.
+  if (key === 'priority_networks' && isHostNameRatherThanIp(address)) return true;
+  // Without `priority_networks` a node picks an IPv4 address. With it, one of the networks must contain the address.
+  if (key === 'priority_networks')
+    return found === undefined ? !isIpv6(address) : found.split(';').some(one => networkContains(one, address));
+  // A replica count above the number of BEs counts as equal to that number, because no table could be created with it.
+  if (key === 'default_replication_num' && Math.min(Number(found ?? 3), backends) === Number(wanted)) return true;
+  if (found !== undefined && wanted !== undefined) return false;
+  const only = found ?? wanted ?? '';
+  return kind === 'fe' ? isFeDefault(key, only, release) === true : BE_DEFAULTS[key] === only;
+}
+
+/** Returns the 32 or 128 bits of an IP address as text. */
+function bitsOf(address: string): string {
+  const binary = (parts: readonly string[], base: number, width: number): string =>
+    parts.map(part => Number.parseInt(part, base).toString(2).padStart(width, '0')).join('');
+  const ipv6 = shortIpv6(address);
+  if (ipv6 === undefined) return binary(address.split('.'), 10, 8);
+  const [front = '', back = ''] = ipv6.split('::').map(half => binary(half.match(/\w+/g) ?? [], 16, 16));
+  return front.padEnd(128 - back.length, '0') + back;
+}
+
+/** Tells whether `10.0.0.0/24`, `fd00::/64` or a plain address contains an address. */
+function networkContains(network: string, address: string): boolean {
+  const [base = '', length = '128'] = network.trim().split('/');
+  if (!(Number(length) >= 0)) return false;
+  const [wanted, found] = [bitsOf(base), bitsOf(address)];
+  return wanted.length === found.length && found.startsWith(wanted.slice(0, Number(length)));
+}
+
+/** How reports name the `ulimits` of cluster.yaml for which this tool sets no default. */
+const LIMITS = { core: 'limit on core files', memlock: 'limit on locked memory', stack: 'limit on stacks' };
+
+/** The part of a service in the compiled docker-compose.yml that its user has written into cluster.yaml. */
+interface ComposeService {
+  readonly command?: readonly string[];
+  readonly volumes?: readonly (string | { readonly source: string; readonly target: string })[];
+  readonly environment?: readonly string[];
+  readonly cpu_quota?: number;
+  readonly cpuset?: string;
+  readonly 'x-memory-nodes'?: string;
+  readonly ulimits?: Readonly<Record<string, { readonly hard: number | string }>>;
+}
+
+/**
+ * Returns a phrase for each difference between a manually started container and the one that a deploy would create. The
+ * phrases never quote the values of environment variables, because some are secrets.
+ * @param compose the text of the compiled docker-compose.yml
+ * @param secrets names of the environment variables through which a deploy passes secrets
+ */
+export function containerDifferences(
+  hand: HandMadeContainer,
+  compose: string,
+  secrets: readonly string[] = [],
+): string[] {
+  const service = serviceOf(hand.service, compose);
+  const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
+  const cpus = service.cpu_quota === undefined ? undefined : service.cpu_quota / 100_000;
+  return [
+    ...userDifference(hand.user, service.command ?? []),
+    ...environmentDifferences(hand, service, { kind, secrets }),
+    ...limitDifference('CPU limit', `resources.${kind}_cpus`, hand.cpus, cpus),
+    ...(kind === 'be' ? limitDifference('set of CPUs', 'be.cpuset', hand.cpuset, service.cpuset) : []),
+    ...limitDifference(
+      'set of NUMA nodes',
+      kind === 'be' ? 'be.memory_nodes' : 'resources.memory_nodes',
+      hand.memory_nodes,
+      service['x-memory-nodes'],
+    ),
+    ...Object.entries(LIMITS).flatMap(([name, words]) =>
+      limitDifference(words, `ulimits.${name}`, hand.limits?.[name], service.ulimits?.[name]?.hard),
+    ),
+    ...lostHostNames(hand.extra_hosts ?? [], service.command ?? []),
+    ...lostMounts(hand, mountsOf(service), kind),
+  ];
+}
+
+/**
+ * Returns a phrase if the existing container runs as another user than its replacement would.
+ * @param command the new container's command, in which the user id follows the path of as-user.sh
+ */
+function userDifference(is = 'root', command: readonly string[]): string[] {
+  const wanted = command[command.findIndex(word => word.endsWith('/as-user.sh')) + 1] ?? '';
+  const next = /^\d+(:\d+)?$/.test(wanted) ? wanted : 'root';
+  const first = (user: string): string => user.replace(/^(root|0)$/, '0').split(':')[0] ?? '';
+  return first(is) === first(next) ? [] : [`it runs as the user ${is}, and the next one as ${next}: see \`run_as\``];
+}
+
+/** Returns the mounts of a Compose service, as a map from the path in the container to the path on the machine. */
+const mountsOf = ({ volumes = [] }: ComposeService): ReadonlyMap<string, string> =>
+  new Map(
+    volumes.map(volume => {
+      if (typeof volume === 'object') return [volume.target, volume.source] as const;
+      const [source = '', target = ''] = volume.split(':');
+      return [target, source] as const;
+    }),
+  );
+
+/**
+ * Matches the container paths that this tool mounts itself. They are not reported as lost mounts; the data folders
+ * among them are compared separately when the container is taken over.
+ */
+const MANAGED_MOUNT =
+  /^\/opt\/starrocks\/(fe|be|cn)(\/(meta|log|plugins|spill|storage(-\d+)?|conf(\/(fe|be|cn)\.conf)?))?$|^\/etc\/hosts$/;
+
+function lostMounts(
+  { mounts, conf, env }: HandMadeContainer,
+  wanted: ReadonlyMap<string, string>,
+  kind: 'fe' | 'be',
+): string[] {
+  // Mounts of the data, log and spill folders that the conf names are not lost: cluster.yaml has separate keys for
+  // them.
+  const folders = (conf ?? '').match(/^\s*(storage_root_path|\w+_dir)\s*=.*$/gm)?.join('\n') ?? '';
+  const named = [conf ?? '', ...Object.values(env)].join('\n');
+  const lost = Object.entries(mounts).filter(
+    ([target]) =>
+      !isUnusedScript(target, named) && !MANAGED_MOUNT.test(target) && !wanted.has(target) && !folders.includes(target),
+  );
+  return lost.map(([target, source]) => {
+    const name = target.replace(`/opt/starrocks/${kind}/conf/`, '');
+    return `it would lose ${target}; keep it with \`${kind}_files: { ${name}: ${source} }\``;
+  });
+}
+
+/**
+ * Returns a phrase that lists the container's extra /etc/hosts entries (`name:address`) that its replacement would
+ * lack. The replacement gets its entries as `address name` arguments of its command.
+ */
+function lostHostNames(given: readonly string[], command: readonly string[]): string[] {
+  const wanted = new Set(command);
+  const lost = given.filter(entry => {
+    const [name = '', ...address] = entry.split(/[:=]/);
+    return !wanted.has(`${address.join(':').replace(/^\[|\]$/g, '')} ${name}`);
+  });
+  return lost.length === 0 ? [] : [`it would lose the names ${lost.join(', ')}; keep them with \`extra_hosts\``];
+}
+
+function serviceOf(name: string, compose: string): ComposeService {
+  const file = parse(compose) as { services?: Readonly<Record<string, ComposeService>> } | null;
+  return file?.services?.[name] ?? {};
+}
+
+const SPILL_PATH = '/opt/starrocks/be/spill';
+
+/**
+ * Reports the spill folder of a hand-made BE, if it is on the machine and the new container would not use it. A spill
+ * folder inside the container does not matter.
+ * @param folder what the conf file of the running BE names
+ */
+export function describeSpillFolderMismatch(hand: HandMadeContainer, compose: string, folder: string): string[] {
+  const at = Object.keys(hand.mounts).find(mount => folder === mount || folder.startsWith(`${mount}/`));
+  if (at === undefined) return [];
+  const is = `${hand.mounts[at]}${folder.slice(at.length)}`;
+  return mountsOf(serviceOf(hand.service, compose)).get(SPILL_PATH) === is
+    ? []
+    : [`it spills to ${is}; keep that with \`folders.be_spill\``];
+}
+
+function environmentDifferences(
+  { env, env_of_image }: HandMadeContainer,
+  service: ComposeService,
+  { kind, secrets }: { readonly kind: 'fe' | 'be'; readonly secrets: readonly string[] },
+): string[] {
+  const key = `${kind}_env`;
+  const wanted = new Map(
+    (service.environment ?? []).map(line => {
+      const [name = '', ...value] = line.replaceAll('$$', () => '$').split('=');
+      return [name, value.join('=')] as const;
+    }),
+  );
+  const names = [...new Set([...Object.keys(env), ...wanted.keys()])].filter(
+    // Skip the variables that come from the image: the new container gets them too.
+    name =>
+      !isReservedEnvName(name) &&
+      !secrets.includes(name) &&
+      (wanted.has(name) || !isAppEnvVariable(name)) &&
+      env[name] !== wanted.get(name) &&
+      (wanted.has(name) || !env_of_image.includes(name)),
+  );
+  return names.map(name => {
+    const keeps = holdsSecret(name, env[name] ?? '') ? `${kind}_secrets` : key;
+    if (!wanted.has(name)) return `it would lose the environment variable ${name}; keep it with \`${keeps}\``;
+    if (env[name] === undefined) return `it has no environment variable ${name}, which \`${key}\` sets`;
+    return `its environment variable ${name} has another value than \`${key}\` gives it`;
+  });
+}
+
+type Limit = number | string | undefined;
+
+const limitDifference = (name: string, key: string, is: Limit, wanted: Limit): string[] =>
+  is === wanted ? [] : [`its ${name} (\`${key}\`) is ${is ?? 'unset'} instead of ${wanted ?? 'unset'}`];

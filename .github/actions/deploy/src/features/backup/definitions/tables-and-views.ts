@@ -1,0 +1,148 @@
+import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { type DataTable, highestReplicaCountOf, showPartitionsStatement } from '../../../remote/starrocks/replicas.ts';
+import type { Queryable, SqlChange } from './sql-changes.ts';
+
+export interface TableName {
+  readonly database: string;
+  readonly table: string;
+}
+
+type Properties = Readonly<Record<string, string>>;
+
+/** The table properties that make StarRocks delete old partitions automatically, such as `partition_ttl`. */
+export type PartitionExpiry = Properties;
+
+/** The settings of a table that a backup records separately, because they are lost or changed in a restore. */
+export interface TableSettings extends TableName {
+  /** The highest number of replicas among its partitions. */
+  readonly replicas: number;
+  /** Its colocation group; null for none. */
+  readonly colocation: string | null;
+  readonly expiry: PartitionExpiry;
+}
+
+/**
+ * Maps each table property that deletes old partitions to the value that switches it off (DynamicPartitionUtil.java).
+ */
+const EXPIRY_OFF: Properties = {
+  'dynamic_partition.enable': 'false',
+  partition_live_number: '-1',
+  partition_ttl: '0 DAY',
+  partition_retention_condition: '',
+};
+
+/** Returns the CREATE statement of a table or a view, from SHOW CREATE TABLE. */
+export async function showCreateTable(sql: Queryable, { database, table }: TableName): Promise<string> {
+  const [, text = ''] = Object.values((await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`))[0] ?? {});
+  return text;
+}
+
+/** Reads a table's properties line by line. Each is on its own line, and StarRocks escapes nothing in a value. */
+async function readProperties(sql: Queryable, table: TableName): Promise<Properties> {
+  const text = await showCreateTable(sql, table);
+  const lines = text.slice(text.lastIndexOf('\nPROPERTIES (')).matchAll(/^"([\w.]+)" = "(.*?)"(?=,\n"|\n\))/gms);
+  return Object.fromEntries([...lines].map(([, key, value]) => [key, value]));
+}
+
+const expiryIn = (properties: Properties): Properties =>
+  Object.fromEntries(
+    Object.entries(properties).filter(([key, value]) => key in EXPIRY_OFF && value !== EXPIRY_OFF[key]),
+  );
+
+export const readPartitionExpiry = async (sql: Queryable, table: TableName): Promise<PartitionExpiry> =>
+  expiryIn(await readProperties(sql, table));
+
+export async function readTableSettings(sql: Queryable, of: DataTable): Promise<TableSettings> {
+  const { database, table } = of;
+  const properties = await readProperties(sql, of);
+  const { replicas } = highestReplicaCountOf(of, await sql.query(showPartitionsStatement(of)));
+  return {
+    database,
+    table,
+    replicas: replicas || Number(properties['replication_num'] ?? 1),
+    colocation: properties['colocate_with'] ?? null,
+    expiry: expiryIn(properties),
+  };
+}
+
+const setStatement = ({ database, table }: TableName, properties: Properties): string =>
+  `ALTER TABLE ${sqlName(database, table)} SET (${propertyList(properties)})`;
+
+/**
+ * Returns the ALTER TABLE changes that stop StarRocks from deleting a table's old partitions. Each property gets its
+ * own statement, because StarRocks accepts only one of them at a time.
+ */
+export const disablePartitionExpiryChanges = (table: TableName, expiry: PartitionExpiry): SqlChange[] =>
+  Object.keys(expiry).map(key => ({
+    what: `to switch off ${key} of ${table.database}.${table.table}, so it may soon delete old partitions`,
+    statements: [setStatement(table, { [key]: EXPIRY_OFF[key] ?? '' })],
+  }));
+
+/**
+ * Returns notes that tell the user that a table's old partitions are no longer deleted automatically. There is one note
+ * for each property that was switched off, with the statement that switches it on again.
+ */
+export const reenablePartitionExpiryHints = (table: TableName, expiry: PartitionExpiry): string[] =>
+  Object.entries(expiry).map(([key, value]) => {
+    const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will fail in time' : '';
+    const start = setStatement(table, { [key]: value });
+    return `${table.database}.${table.table} keeps its old partitions${more}. To start ${key.split('.')[0]} again: ${start};`;
+  });
+
+/**
+ * Returns the changes that restore a table's settings. The number of replicas is set first, because StarRocks cannot
+ * change it once a table is in a colocation group.
+ */
+export function tableSettingChanges(
+  wanted: TableSettings,
+  now: Pick<TableSettings, 'replicas' | 'colocation'>,
+): SqlChange[] {
+  const { database, table, replicas, colocation } = wanted;
+  const number = String(replicas);
+  const changes: SqlChange[] = [];
+  if (now.replicas !== replicas) {
+    const partitions = `ALTER TABLE ${sqlName(database, table)} MODIFY PARTITION (*) SET (${propertyList({ replication_num: number })})`;
+    changes.push({
+      what: `the number of replicas of ${database}.${table}`,
+      statements: [setStatement(wanted, { 'default.replication_num': number }), partitions],
+    });
+  }
+  if (colocation !== null && now.colocation !== colocation) {
+    changes.push({
+      what: `the colocation of ${database}.${table} with ${colocation}`,
+      statements: [setStatement(wanted, { colocate_with: colocation })],
+    });
+  }
+  return changes;
+}
+
+/** A view, a materialized view or an external table. A backup saves only its CREATE statement, and no data. */
+export interface ViewDefinition extends TableName {
+  /** The object's type in SHOW PROC, such as `VIEW`, `MATERIALIZED_VIEW` or `MYSQL`. */
+  readonly type: string;
+  /**
+   * The output of SHOW CREATE TABLE, the only form in which StarRocks shows a view's query. Table names in this text
+   * may lack their database prefix.
+   */
+  readonly text: string;
+}
+
+const isExternal = ({ type }: ViewDefinition): boolean => !type.endsWith('VIEW');
+
+export const viewLabelForMessages = (view: ViewDefinition): string =>
+  `the ${isExternal(view) ? 'external table' : view.type.toLowerCase().replace('_', ' ')} ${view.database}.${view.table}`;
+
+/** Whether StarRocks has hidden a password in the CREATE statement, by showing it as empty or as asterisks. */
+export const hasHiddenPassword = (view: ViewDefinition): boolean =>
+  isExternal(view) && /"password" = ""|" = "[^"\n]*\*{3}[^"\n]*"/.test(view.text);
+
+/**
+ * Returns the change that creates a view.
+ * @param backends how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more
+ */
+export function createViewSqlChange(view: ViewDefinition, backends: number): SqlChange {
+  const text = view.text
+    .replace(/;\s*$/, '')
+    .replace(/(?<=^"replication_num" = ")\d+/m, replicas => String(Math.min(Number(replicas), backends)));
+  return { what: viewLabelForMessages(view), statements: [`USE ${sqlName(view.database)}`, text] };
+}

@@ -1,0 +1,298 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DeployError } from '../../../base/error.ts';
+import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
+import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import type { BackupBucket } from './backup-bucket.ts';
+import type { ClusterSql } from './cluster-sql.ts';
+import type { BackupManifest } from './manifest.ts';
+import { isRowCountStillValid, type RowCounts, readPartitions } from './partitions.ts';
+import { readExistingTables } from './restore-database.ts';
+
+/** A partition that a test restore can use as a sample, because the backup recorded its row count. */
+export interface SamplePartition {
+  readonly database: string;
+  readonly table: string;
+  /** The partition's name; null for an unpartitioned table, which is restored as a whole. */
+  readonly partition: string | null;
+  /** The size of one replica. */
+  readonly bytes: number;
+  /** The original has not been written to since the backup, so its values can be compared too. */
+  readonly unchanged: boolean;
+}
+
+/** A test restore restores no more bytes than this, unless every partition is larger. */
+const ENOUGH_BYTES = 4 * 2 ** 30;
+const MAX_TABLES = 5;
+/** The share of the fullest BE's free space that a test restore may use. */
+const MAX_SHARE_OF_FREE_SPACE = 0.1;
+
+/**
+ * Chooses a small sample for a test restore, so that even a large cluster can afford the test. All chosen partitions
+ * are from one database, with at most one from each table.
+ * @param seed a different seed chooses different partitions
+ * @param free the free bytes of the fullest BE
+ */
+export function chooseSamplePartitions(all: readonly SamplePartition[], seed: string, free: number): SamplePartition[] {
+  const place = ({ database, table, partition }: SamplePartition): string =>
+    createHash('sha256')
+      .update(JSON.stringify([seed, database, table, partition]))
+      .digest('hex');
+  const order = all
+    .filter(({ bytes }) => bytes <= MAX_SHARE_OF_FREE_SPACE * free)
+    .map(one => ({ one, rank: `${one.unchanged ? 0 : 1}${place(one)}` }))
+    .sort((a, b) => (a.rank < b.rank ? -1 : 1))
+    .map(({ one }) => one);
+  const smallest = order.toSorted((a, b) => a.bytes - b.bytes)[0];
+  const first = order.find(({ bytes }) => bytes <= ENOUGH_BYTES) ?? smallest;
+  const chosen = first === undefined ? [] : [first];
+  let left = Math.min(ENOUGH_BYTES, MAX_SHARE_OF_FREE_SPACE * free) - (first?.bytes ?? 0);
+  for (const one of order) {
+    const isNew = one.database === first?.database && chosen.every(({ table }) => table !== one.table);
+    if (!isNew || one.bytes > left || chosen.length === MAX_TABLES) continue;
+    chosen.push(one);
+    left -= one.bytes;
+  }
+  return chosen;
+}
+
+interface Sizes {
+  /** The partition's size in bytes. `table` holds the size of its whole table. */
+  partition: number;
+  readonly table: { bytes: number };
+}
+
+/**
+ * Returns the size of each partition in a snapshot, by partition id. The sizes are taken from the bucket, because those
+ * in the running cluster may be much smaller by now, or not yet reported.
+ */
+async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<ReadonlyMap<string, Sizes>> {
+  const tables = new Map<string, Sizes['table']>();
+  const found = new Map<string, Sizes>();
+  for await (const page of bucket.snapshotObjects(snapshot)) {
+    for (const { name, size } of page) {
+      const [, tableId = '', id = ''] = /\/__tbl_(\d+)\/__part_(\d+)\//.exec(name) ?? [];
+      if (id === '') continue;
+      const table = tables.get(tableId) ?? { bytes: 0 };
+      const sizes = found.get(id) ?? { partition: 0, table };
+      table.bytes += size;
+      sizes.partition += size;
+      tables.set(tableId, table);
+      found.set(id, sizes);
+    }
+  }
+  return found;
+}
+
+/**
+ * Returns the partitions of a backup that have rows, and whose size in the bucket is known.
+ * @param counts by database
+ */
+export async function samplePartitionCandidates(
+  { sql, bucket }: { readonly sql: ClusterSql; readonly bucket: BackupBucket },
+  { databases }: Pick<BackupManifest, 'databases'>,
+  counts: Readonly<Record<string, RowCounts>>,
+): Promise<SamplePartition[]> {
+  const found: SamplePartition[] = [];
+  for (const [database, { snapshot }] of Object.entries(databases)) {
+    const now = await readPartitions(sql, database);
+    const sizes = await sizesIn(bucket, snapshot);
+    for (const [table, partitions] of Object.entries(counts[database] ?? {})) {
+      for (const [name, counted] of Object.entries(partitions)) {
+        const [, rows, ids = ''] = counted;
+        const parts = ids.split(' ').map(id => sizes.get(id));
+        if (rows === 0 || !parts.every(part => part !== undefined)) continue;
+        // An unpartitioned table has one partition, named after the table. The whole table is restored then.
+        const partition = name === table ? null : name;
+        const bytes = parts.reduce((sum, part) => (partition === null ? part.table.bytes : sum + part.partition), 0);
+        found.push({
+          database,
+          table,
+          partition,
+          bytes,
+          unchanged: isRowCountStillValid(now.get(table)?.get(name), counted),
+        });
+      }
+    }
+  }
+  return found;
+}
+
+export interface PartitionRef {
+  readonly database: string;
+  readonly table: string;
+  /** null for the whole table. */
+  readonly partition: string | null;
+}
+
+/**
+ * The column types that go into the checksum, because their values always print the same. Floats are left out: an
+ * aggregated float depends on the order in which it was summed.
+ */
+const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date|datetime|char|varchar)\b/i;
+
+/**
+ * Compares the values of two partitions by a checksum.
+ * @returns null if they have no comparable column, or if a query fails or times out
+ */
+export async function partitionsHaveSameValues(
+  sql: ClusterSql,
+  one: PartitionRef,
+  other: PartitionRef,
+): Promise<boolean | null> {
+  const columns = await columnsOf(sql, one);
+  const others = await columnsOf(sql, other);
+  // Compare only columns that both tables have: somebody may have altered the original since the backup.
+  const both = [...columns].filter(([name, type]) => EXACT_TYPES.test(type) && others.get(name) === type);
+  if (both.length === 0) return null;
+  const names = both.map(([name]) => name);
+  const first = await checksum(sql, one, names);
+  const second = first === null ? null : await checksum(sql, other, names);
+  return second === null ? null : first === second;
+}
+
+const nameOf = ({ database, table }: PartitionRef): string => sqlName(database, table);
+
+async function columnsOf(sql: ClusterSql, place: PartitionRef): Promise<ReadonlyMap<string, string>> {
+  const rows = (await sql.ask(`DESC ${nameOf(place)}`)) ?? [];
+  return new Map(rows.map(({ Field: name = '', Type: type = '' }) => [name, type]));
+}
+
+/**
+ * Returns the row count and a checksum of a partition, which does not depend on the order of the rows. NULL values are
+ * replaced with `~`, because one NULL would make the hash of its whole row NULL.
+ */
+async function checksum(sql: ClusterSql, place: PartitionRef, columns: readonly string[]): Promise<string | null> {
+  const values = columns.map(name => `IFNULL(CAST(${sqlName(name)} AS STRING), '~')`);
+  const partition = place.partition === null ? '' : ` PARTITION (${sqlName(place.partition)})`;
+  const rows = await sql.ask(
+    `SELECT COUNT(*) AS found, SUM(CAST(xx_hash3_64(${values.join(', ')}) AS LARGEINT)) AS hash FROM ${nameOf(place)}${partition}`,
+  );
+  const [row] = rows ?? [];
+  return row === undefined ? null : `${row['found']} ${row['hash']}`;
+}
+
+interface ProofContext {
+  readonly sql: ClusterSql;
+  readonly bucket: BackupBucket;
+  /** The interval at which a test restore updates its record in the bucket, to show other runs that it is alive. */
+  readonly beatMs: number;
+}
+
+/** A record in the bucket that names the temporary database of a test restore, and the tables restored into it. */
+interface ProofRecord {
+  readonly tables: readonly string[];
+  /** A counter that rises while the run is alive. */
+  readonly beat: number;
+}
+
+const FOLDER = 'proofs/';
+const recordName = (database: string): string => `${FOLDER}${database}.json`;
+
+/** Whether this is the temporary database of a test restore. No user would choose such a name. */
+export const isTestRestoreDatabase = (name: string): boolean => /^backup_proof_[0-9a-f]{24}$/.test(name);
+
+/**
+ * Runs `work` in a new temporary database, then drops `tables` and the database.
+ * @returns the result, and in `left` the reason why the database could not be dropped, or null
+ */
+export async function withTestRestoreDatabase<T>(
+  tables: readonly string[],
+  means: ProofContext,
+  work: (database: string) => Promise<T>,
+): Promise<{ readonly result: T; readonly left: string | null }> {
+  const { sql, bucket, beatMs } = means;
+  const database = `backup_proof_${randomBytes(12).toString('hex')}`;
+  const tell = (beat: number) =>
+    bucket.write(recordName(database), JSON.stringify({ tables, beat } satisfies ProofRecord));
+  // Record the temporary database in the bucket before creating it. If this run is killed, a later run needs that
+  // record to drop the database.
+  await tell(0);
+  let beat = 0;
+  let told: Promise<unknown> = Promise.resolve();
+  const timer = setInterval(() => {
+    told = tell(++beat).catch(() => undefined);
+  }, beatMs);
+  const remove = async () => {
+    clearInterval(timer);
+    await told;
+    return dropProofDatabase(database, tables, means);
+  };
+  try {
+    // Create the database without IF NOT EXISTS, because this run may drop only a database that it created. The error
+    // "already exists" is still ignored, because a retry can send the statement twice.
+    await sql.query(`CREATE DATABASE ${sqlName(database)}`).catch(error => {
+      if (!(error instanceof SqlFailure) || error.fault !== 'already-exists') throw error;
+    });
+    const result = await work(database);
+    return { result, left: await remove() };
+  } catch (error) {
+    await remove();
+    throw error;
+  }
+}
+
+/** After this many missed heartbeats, a run counts as dead. */
+const MISSED_BEATS_LIMIT = 4;
+
+/**
+ * Drops the temporary databases of test restores that killed runs left behind.
+ * @returns a sentence for each one that could not be dropped
+ */
+export async function dropAbandonedTestRestoreDatabases(
+  means: ProofContext,
+  doing: (what: string) => void,
+): Promise<string[]> {
+  const { bucket, beatMs } = means;
+  const before = await readRecords(bucket);
+  if (before.size === 0) return [];
+  doing('looking whether another run proves a backup now');
+  await sleep(MISSED_BEATS_LIMIT * beatMs);
+  const now = await readRecords(bucket);
+  const left: (string | null)[] = [];
+  for (const [database, text] of before)
+    if (now.get(database) === text)
+      left.push(await dropProofDatabase(database, (JSON.parse(text) as ProofRecord).tables, means));
+  return left.filter(why => why !== null);
+}
+
+async function readRecords(bucket: BackupBucket): Promise<ReadonlyMap<string, string>> {
+  const found = new Map<string, string>();
+  for (const name of await bucket.names(FOLDER)) {
+    const database = name.slice(FOLDER.length, -'.json'.length);
+    const text = isTestRestoreDatabase(database) ? await bucket.find(name) : null;
+    if (text !== null) found.set(database, text);
+  }
+  return found;
+}
+
+/**
+ * Drops the temporary database of a test restore.
+ * @returns the reason why the database could not be dropped; null if it is gone
+ */
+async function dropProofDatabase(
+  database: string,
+  tables: readonly string[],
+  { sql, bucket }: ProofContext,
+): Promise<string | null> {
+  const name = sqlName(database);
+  const present = async () => (await readExistingTables(sql)).get(database);
+  try {
+    const there = await present();
+    if (there !== undefined) {
+      const [job] = await sql.query(`SHOW RESTORE FROM ${name}`);
+      if (job !== undefined && isJobRunning(job)) await sql.query(`CANCEL RESTORE FROM ${name}`);
+      for (const table of tables) await sql.query(`DROP TABLE IF EXISTS ${name}.${sqlName(table)} FORCE`);
+      const others = (await present()) ?? [];
+      if (others.length > 0) return `The database ${database} stays, because somebody has made ${others[0]} in it.`;
+      // Drop the database without FORCE, so that a table that somebody is just creating in it can be recovered.
+      await sql.query(`DROP DATABASE IF EXISTS ${name}`);
+    }
+    await bucket.remove(recordName(database));
+    return null;
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    return `The database ${database} stays until the next backup. ${error.problem.message}`;
+  }
+}

@@ -1,0 +1,296 @@
+import { hostPort } from '#compiler/contract/address.ts';
+import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
+import { isFeDefault, isFeDefaultMachineDependent } from '#compiler/releases/known-settings.ts';
+import { whyConfKeyIsForbidden } from '#compiler/rules/conf.ts';
+import {
+  BE_MEMORY_PERCENT_WITH_FE,
+  BE_MEMORY_PERCENT_WITHOUT_FE,
+  DEFAULT_FE_HEAP_BYTES_WITH_BE,
+  DEFAULT_FE_HEAP_BYTES_WITHOUT_BE,
+} from '#compiler/rules/memory.ts';
+import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import type {
+  BeInstanceYamlInput,
+  BePortsYamlInput,
+  HostYamlInput,
+  StorageFolderYamlInput,
+} from '#compiler/schema/cluster-yaml.ts';
+import schema from '#compiler/schema/keys.json' with { type: 'json' };
+import { toConfSyntax } from '../../planner/world/conf-values.ts';
+import type { BackendRow } from '../../planner/world/world.ts';
+import type { RunningNode } from '../../remote/machine/inventory-types.ts';
+import type { SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
+import { containerPathToHostPath, type HostImportContext, parseRunningNodeConf } from './import-context.ts';
+import { confEntriesForClusterYaml, importedJvmOptions } from './imported-conf.ts';
+
+export const DEFAULT_DEPLOY_DIR = schema.definitions.deploy_dir.default;
+
+/** The default folder of an FE's metadata, relative to `deploy_dir`. */
+const DEFAULT_META = '/data/fe/meta';
+
+/** Returns the cluster.yaml settings that describe the FE running on a machine. */
+export function importedFeSettings(source: HostImportContext): Partial<HostYamlInput> {
+  const { machine, seen, note } = source;
+  if (machine.frontend === null) return { fe: 'none' };
+  const who = `the FE on ${machine.address}`;
+  const node = seen?.nodes.find(({ kind }) => kind === 'fe');
+  const conf = confEntriesForClusterYaml('fe_conf', changedSettings(source, node));
+  const jvm = node === undefined ? null : importedJvmOptions(node, source.release);
+  for (const left of jvm?.left_out ?? []) note(`JVM options of ${who} ${left}`);
+  const usual =
+    (machine.backends.length > 0 ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE) / 2 ** 20;
+  return {
+    ...(machine.frontend.role === 'OBSERVER' ? { fe: 'observer' } : {}),
+    ...(node === undefined ? {} : metadataEntry(node, who, source)),
+    ...(jvm === null || jvm.heap === usual ? {} : { resources: { fe_heap: `${jvm.heap}M` } }),
+    ...(conf === null ? {} : { fe_conf: conf }),
+    ...(jvm === null || jvm.options === '' ? {} : { fe_java_options: jvm.options }),
+  };
+}
+
+/**
+ * Returns an FE's settings that differ from StarRocks' defaults, as fe.conf names them. If fe.conf cannot be read, the
+ * values that the running FE reports are used instead.
+ */
+function changedSettings(source: HostImportContext, node: RunningNode | undefined): SettingValues {
+  const { machine, cluster, release, note } = source;
+  const answer = cluster.fe_settings[machine.address];
+  const running = Object.entries(answer?.known === true ? answer.value : {});
+  const lines = parseRunningNodeConf(node);
+  if (lines === null) return reportedSettings(running, source);
+  const present = (name: string): string => cluster.fe_aliases[name] ?? name;
+  const written = new Set([...lines.keys()].map(present));
+  const unwritten = running.filter(
+    ([name, value]) =>
+      !written.has(name) &&
+      isFeDefault(name, value, release) === false &&
+      whyConfKeyIsForbidden(name, 'fe_conf') === undefined,
+  );
+  if (unwritten.length > 0) {
+    const changes = unwritten
+      .map(([name, value]) => `${name} = ${holdsSecret(name, value) ? '***' : value}`)
+      .join(', ');
+    note(`the FE on ${machine.address} runs with ${changes}, but its next restart forgets that: it is not in fe.conf`);
+  }
+  return Object.fromEntries([...lines].filter(([name, value]) => isFeDefault(present(name), value, release) !== true));
+}
+
+function reportedSettings(running: readonly [string, string][], { release, note }: HostImportContext): SettingValues {
+  // Leave out settings that an FE derives from its machine at each start: cluster.yaml needs none of them.
+  const all = running
+    .filter(([name]) => !isFeDefaultMachineDependent(name))
+    .map(([name, value]) => ({ name, value, byDefault: isFeDefault(name, value, release) }));
+  const unclear = all.filter(({ byDefault }) => byDefault === null).map(({ name }) => name);
+  if (unclear.length > 0)
+    note(`the FEs may have their own ${unclear.join(', ')}: this program does not know the defaults of ${release}`);
+  return Object.fromEntries(
+    all.filter(({ byDefault }) => byDefault === false).map(({ name, value }) => [name, toConfSyntax(value)]),
+  );
+}
+
+function metadataEntry(
+  { meta, container }: RunningNode,
+  who: string,
+  source: HostImportContext,
+): Partial<HostYamlInput> {
+  const { note } = source;
+  if (meta === null) return {};
+  const path = containerPathToHostPath(meta.path, container);
+  if (path === null) {
+    note(`the metadata of ${who} lies inside its container, and is lost with it`);
+    return {};
+  }
+  const folder = path.endsWith(DEFAULT_META) ? path.slice(0, -DEFAULT_META.length) : '';
+  if (folder === DEFAULT_DEPLOY_DIR) return {};
+  return folder === '' || isInTheWayOfData(folder, source) ? { folders: { fe_meta: path } } : { deploy_dir: folder };
+}
+
+/**
+ * Whether `folder` cannot become `deploy_dir`, because a BE keeps its data inside it at a path that the compiler would
+ * then refuse.
+ */
+function isInTheWayOfData(folder: string, { machine, cluster, seen }: HostImportContext): boolean {
+  const paths = machine.backends.flatMap(({ id }) => {
+    const disks = cluster.disks[id];
+    return disks?.known === true ? disks.value.map(({ path }) => path) : [];
+  });
+  return (seen?.nodes ?? [])
+    .filter(({ kind }) => kind === 'be')
+    .flatMap(({ container }) => paths.flatMap(path => containerPathToHostPath(path, container) ?? []))
+    .some(
+      path => path.startsWith(`${folder}/`) && (machine.backends.length > 1 || !path.startsWith(`${folder}/data/be/`)),
+    );
+}
+
+/** Where the compiler puts the data of the first BE, below `deploy_dir`. */
+const DEFAULT_STORAGE = '/data/be/storage';
+
+/**
+ * Returns the cluster.yaml settings that describe the BEs running on a machine.
+ * @param deployDir the machine's `deploy_dir`
+ */
+export function importedBeSettings(source: HostImportContext, deployDir: string): Partial<HostYamlInput> {
+  const { machine, note } = source;
+  const all = machine.backends
+    .toSorted((a, b) => a.heartbeat_port - b.heartbeat_port)
+    .map(row => backendFacts(row, source));
+  const [first] = all;
+  if (first === undefined) return { be: 'none' };
+  const jvm = first.node === undefined ? null : importedJvmOptions(first.node, source.release);
+  for (const left of jvm?.left_out ?? []) note(`JVM options of the BE on ${machine.address} ${left}`);
+  const instances = all.map(one => instanceEntry(one, source));
+  const [own = {}] = instances;
+  const further = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };
+  if (all.length > 1) return { be: { count: all.length, instances: instances.map(withExplicitPorts) }, ...further };
+  const { storage, mem_limit, cpuset, memory_nodes, ports, be_conf } = own;
+  const usual = `${machine.frontend === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE}%`;
+  const isUsual = storage?.length === 1 && storage[0]?.path === `${deployDir}${DEFAULT_STORAGE}`;
+  const be = {
+    ...(storage === undefined || isUsual ? {} : { storage }),
+    ...(mem_limit === undefined || mem_limit === usual ? {} : { mem_limit }),
+    ...(cpuset === undefined ? {} : { cpuset }),
+    ...(memory_nodes === undefined ? {} : { memory_nodes }),
+  };
+  return {
+    ...(Object.keys(be).length === 0 ? {} : { be }),
+    ...(ports === undefined ? {} : { ports }),
+    ...(be_conf === undefined ? {} : { be_conf }),
+    ...further,
+  };
+}
+
+interface BackendFacts {
+  readonly row: BackendRow;
+  readonly node: RunningNode | undefined;
+  /** Settings that differ from StarRocks' defaults; null if they are not known. */
+  readonly settings: SettingValues | null;
+  /** The settings in the BE's conf file; null if the file could not be read. */
+  readonly lines: SettingValues | null;
+}
+
+function backendFacts(row: BackendRow, { cluster, seen }: HostImportContext): BackendFacts {
+  const node = seen?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
+  const conf = parseRunningNodeConf(node);
+  const lines = conf === null ? null : Object.fromEntries(conf);
+  // Only a running BE reports its settings.
+  const told = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
+  return { row, node, lines, settings: told ?? lines };
+}
+
+const heartbeatPort = (node: RunningNode): number =>
+  Number(parseRunningNodeConf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
+
+function instanceEntry(one: BackendFacts, source: HostImportContext): BeInstanceYamlInput {
+  const { cluster, note } = source;
+  const { row, settings } = one;
+  const who = `the BE on ${row.host}`;
+  if (settings === null) note(`the memory limit and the settings of ${who} are not known`);
+  const disks = cluster.disks[row.id];
+  if (disks?.known !== true) note(`the storage folders of ${who} are not known`);
+  const all = disks?.known === true ? inConfOrder(disks.value, one) : [];
+  const [first, ...more] = all.flatMap(disk => storageEntry(disk, one, note));
+  const ports = nonDefaultPorts(one, note);
+  const conf = confEntriesForClusterYaml('be_conf', one.lines ?? settings ?? {});
+  return {
+    ...(first === undefined ? {} : { storage: [first, ...more] }),
+    ...(settings === null ? {} : { mem_limit: settings['mem_limit'] ?? '90%' }),
+    ...(one.node?.cpuset ? { cpuset: one.node.cpuset } : {}),
+    ...(one.node?.memory_nodes ? { memory_nodes: one.node.memory_nodes } : {}),
+    ...(Object.keys(ports).length === 0 ? {} : { ports }),
+    ...(conf === null ? {} : { be_conf: conf }),
+  };
+}
+
+/**
+ * Parses a BE's `storage_root_path`, such as `/data1,medium:ssd;/data2.SSD`. A folder's storage medium comes from its
+ * `medium:` option, or else from the extension of its name.
+ */
+const writtenFolders = ({ lines, settings }: BackendFacts): { readonly path: string; readonly isSsd: boolean }[] =>
+  ((lines ?? settings)?.['storage_root_path'] ?? '').split(';').map(part => {
+    const path = part.split(',')[0]?.trim().replace(/\/+$/, '') ?? '';
+    const [, medium = ''] = /,\s*medium\s*:\s*(\w+)/i.exec(part) ?? /\.(\w+)$/.exec(path) ?? [];
+    return { path, isSsd: medium.toUpperCase() === 'SSD' };
+  });
+
+/**
+ * Sorts a BE's disks into the order of its conf file, because a deploy identifies storage folders by their position.
+ */
+function inConfOrder(disks: readonly StorageDisk[], one: BackendFacts): StorageDisk[] {
+  const written = writtenFolders(one).map(({ path }) => path);
+  const position = ({ path }: StorageDisk): number => (written.includes(path) ? written.indexOf(path) : written.length);
+  return disks.toSorted((a, b) => position(a) - position(b) || (a.path < b.path ? -1 : 1));
+}
+
+const DEFAULT_PORTS: BePortsYamlInput = Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)]));
+
+/**
+ * Writes out all ports of each BE after the first one on a machine, even default ones. Otherwise the compiler would
+ * assign new ports to these BEs.
+ */
+const withExplicitPorts = (one: BeInstanceYamlInput, index: number): BeInstanceYamlInput =>
+  index === 0 ? one : { ...one, ports: { ...DEFAULT_PORTS, ...one.ports } };
+
+/** Returns the ports that a BE or CN uses. `row` lacks the starlet_port, so the caller passes it as `starlet`. */
+const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): BePortsYamlInput => ({
+  be_port: row.be_port,
+  be_http_port: row.http_port,
+  heartbeat_service_port: row.heartbeat_port,
+  brpc_port: row.brpc_port,
+  starlet_port: Number(starlet),
+});
+
+/** Returns the ports that are not StarRocks' defaults. */
+function nonDefaultPorts({ row, settings }: BackendFacts, note: HostImportContext['note']): BePortsYamlInput {
+  if (row.be_port < 0) note(`the BE on ${row.host} has never answered, so its ports are not known`);
+  const ports = runningPorts(row, settings?.['starlet_port']);
+  const other = bePortNames.filter(name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name));
+  return Object.fromEntries(other.map(name => [name, ports[name]]));
+}
+
+function storageEntry(
+  { path, medium }: StorageDisk,
+  one: BackendFacts,
+  note: HostImportContext['note'],
+): StorageFolderYamlInput[] {
+  const { row, node } = one;
+  if (node === undefined) {
+    note(
+      `the BE on ${row.host} stores in ${path}: write the folder of the machine as be.storage, if it has another name there`,
+    );
+    return [];
+  }
+  const there = containerPathToHostPath(path, node.container);
+  if (there === null) {
+    note(`the folder ${path} of the BE on ${row.host} lies inside its container, and is lost with it`);
+    return [];
+  }
+  const isSsd = medium === null ? writtenFolders(one).find(folder => folder.path === path)?.isSsd : medium === 'SSD';
+  if (isSsd === undefined && one.lines === null)
+    note(`the medium of ${there} on ${row.host} is not known: write \`medium: SSD\` if the BE has it so`);
+  return [{ path: there, ...(isSsd === true && { medium: 'SSD' }) }];
+}
+
+/** Returns the cluster.yaml settings that describe a machine's CN. cluster.yaml allows only one CN on each machine. */
+export function importedCnSettings({ machine, seen, note }: HostImportContext): Partial<HostYamlInput> {
+  const [row, ...others] = machine.compute_nodes;
+  if (row === undefined) return {};
+  for (const { heartbeat_port } of others)
+    note(
+      `the CN ${hostPort(machine.address, heartbeat_port)} has no place in cluster.yaml: a machine has one compute node`,
+    );
+  const node = seen?.nodes.find(({ kind }) => kind === 'cn');
+  const conf = parseRunningNodeConf(node);
+  if (conf === null) note(`the memory limit and the cache of the CN on ${machine.address} are not known`);
+  const is = runningPorts(row, conf?.get('starlet_port'));
+  // If the machine also has a BE, write out even the CN's default ports. Otherwise the compiler would assign new ones.
+  const named = bePortNames.filter(
+    name => (is[name] ?? 0) > 0 && (machine.backends.length > 0 || is[name] !== defaultPort(name)),
+  );
+  const ports = Object.fromEntries(named.map(name => [name, is[name]]));
+  const mem_limit = conf?.get('mem_limit');
+  const cn = {
+    ...(mem_limit === undefined ? {} : { mem_limit }),
+    ...(named.length === 0 ? {} : { ports }),
+  };
+  return { cn: Object.keys(cn).length === 0 ? true : cn };
+}

@@ -1,0 +1,250 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '../../base/shell-text.ts';
+import { nodeServicesOf } from '../world/placement.ts';
+import {
+  automaticFix,
+  type ConditionFix,
+  conditionFromShellProbes,
+  type MachineCondition,
+  manualFix,
+  numericProbeCheck,
+  runCommandChange,
+} from './condition.ts';
+
+const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
+
+/** Bytes of `80%` or `50G` on a machine with that much memory. */
+function memLimit(limit: string, machine: number): number {
+  const [, amount = '0', unit = ''] = /^(\d+)([%KMGT]?)$/.exec(limit) ?? [];
+  return unit === '%' ? (Number(amount) / 100) * machine : Number(amount) * 1024 ** ['', ...'KMGT'].indexOf(unit);
+}
+
+const neededMemory = ({ fe, be }: CompiledHost, machine: number): number =>
+  be.reduce((sum, { mem_limit }) => sum + memLimit(mem_limit, machine), (fe?.heap_mib ?? 0) * 2 ** 20);
+
+const LOWER_MEMORY_HINT =
+  'Set `resources: { memory: … }` for this host to what the machine has, or lower `fe_heap` and `mem_limit`';
+
+export const HAS_ENOUGH_MEMORY: MachineCondition = {
+  name: 'memory for FEs and BEs',
+  on: 'nodes',
+  before: 'anything',
+  refuses: 'E_MEMORY',
+  asks: null,
+  wrong: ({ host, machine: { memory } }) => {
+    const needed = neededMemory(host, memory);
+    const seen = `FE heap and BE mem_limit of ${host.address} need ${gib(needed)} and the machine has ${gib(memory)}.`;
+    return needed > memory && seen;
+  },
+  why: 'Linux kills FEs and BEs that need more memory than there is.',
+  fix: { todo: LOWER_MEMORY_HINT, command: 'free -h' },
+};
+
+export const HAS_AVX2 = conditionFromShellProbes({
+  name: 'AVX2',
+  on: 'be',
+  before: 'add',
+  refuses: 'E_NO_AVX2',
+  // Prints `-` on processors other than x86-64: they have no AVX2, and their StarRocks images do not need it.
+  asks: {
+    avx2: 'if [ "$(uname -m)" != x86_64 ]; then echo -; elif grep -qw avx2 /proc/cpuinfo; then echo yes; else echo no; fi',
+  },
+  wrong: ({ avx2 }, { host }) => avx2 === 'no' && `The processor of ${host.address} has no AVX2.`,
+  why: 'A BE is built for AVX2, and ends at once without it.',
+  fix: {
+    todo: 'Give the virtual machine the processor type "host", or move the BE to another machine',
+    command: 'grep -c avx2 /proc/cpuinfo',
+  },
+});
+
+/** Expands a list with ranges, such as `0,2-3`, into its numbers. */
+const numbersIn = (list: string): number[] =>
+  list.split(',').flatMap(part => {
+    const [first = 0, last = first] = part.split('-').map(Number);
+    return Array.from({ length: last - first + 1 }, (_, index) => first + index);
+  });
+
+/**
+ * Reports a service that its NUMA nodes cannot supply with memory; false if there is none.
+ * @param sizes of the machine's NUMA nodes, `0 KIB 1 KIB …`
+ */
+function outsideNodes(host: CompiledHost, sizes: string): string | false {
+  const { address } = host;
+  const bytes = new Map([...sizes.matchAll(/(\d+) (\d+)/g)].map(([, node, kib]) => [Number(node), Number(kib) * 1024]));
+  for (const { name, memory_nodes, ...service } of nodeServicesOf(host)) {
+    if (memory_nodes === undefined) continue;
+    const missing = numbersIn(memory_nodes).filter(node => !bytes.has(node));
+    if (missing.length > 0)
+      return `${address} has no memory on NUMA node ${missing.join(', ')}, which ${name} is to use.`;
+    const there = numbersIn(memory_nodes).reduce((sum, node) => sum + (bytes.get(node) ?? 0), 0);
+    const needed = service.kind === 'fe' ? service.heap_mib * 2 ** 20 : memLimit(service.mem_limit, there);
+    if (needed > there)
+      return `${name} of ${address} may use ${gib(needed)}, and NUMA node ${memory_nodes} has ${gib(there)}.`;
+  }
+  return false;
+}
+
+const NUMA = conditionFromShellProbes({
+  name: 'memory of NUMA nodes',
+  on: 'nodes',
+  before: 'start',
+  refuses: 'E_MEMORY',
+  asks: {
+    numa_kib: `cat /sys/devices/system/node/node*/meminfo 2>/dev/null | awk '$3 == "MemTotal:" { printf "%s %s ", $2, $4 }'`,
+  },
+  wrong: ({ numa_kib }, { host }) => outsideNodes(host, numa_kib),
+  why: 'A container bound to NUMA nodes gets no memory elsewhere, and Linux kills it when that is full.',
+  fix: { todo: 'Correct `memory_nodes`, or lower `mem_limit` or `fe_heap`', command: 'numactl --hardware' },
+});
+
+export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
+  NUMA,
+  HAS_AVX2,
+  conditionFromShellProbes({
+    name: 'processors',
+    on: 'nodes',
+    before: null,
+    refuses: null,
+    asks: { cpus: `grep -c '^processor' /proc/cpuinfo` },
+    wrong: numericProbeCheck('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
+    why: 'StarRocks wants 8 for an FE and 16 for a BE.',
+    fix: { todo: 'Use a larger machine, if queries are slow', command: 'nproc' },
+  }),
+  HAS_ENOUGH_MEMORY,
+  {
+    name: 'memory',
+    on: 'nodes',
+    before: null,
+    refuses: null,
+    asks: null,
+    wrong: ({ host, machine: { memory } }) => memory < 8 * 2 ** 30 && `${host.address} has ${gib(memory)} of memory.`,
+    why: 'StarRocks wants 16 GB for an FE and 64 GB for a BE.',
+    fix: { todo: 'Use a larger machine, if nodes are killed', command: 'free -h' },
+  },
+  conditionFromShellProbes({
+    name: 'memory kills',
+    on: 'all',
+    before: 'add',
+    refuses: null,
+    asks: { last_oom_kill: 'kills | tail -n 1' },
+    wrong: ({ last_oom_kill: last }, { host }) =>
+      last !== '' && `The kernel of ${host.address} killed processes to free memory, at last: ${last}.`,
+    why: 'It may kill an FE or a BE next.',
+    fix: { todo: LOWER_MEMORY_HINT, command: 'sudo dmesg | grep -i "out of memory"' },
+  }),
+];
+
+export const sysctlFix = (name: string, value: string | number): ConditionFix =>
+  automaticFix(`Set ${name}, also for the time after a reboot`, [{ kind: 'setting', name, value: String(value) }]);
+
+/** Returns the probe command that prints the value of a sysctl on a machine. */
+export const readSysctlCommand = (name: string): string => `value /proc/sys/${name.replaceAll('.', '/')}`;
+
+export const HUGE_PAGES_FILE = '/sys/kernel/mm/transparent_hugepage/enabled';
+/** The tmpfiles.d file from which systemd sets transparent huge pages at each boot. */
+const AT_BOOT = '/etc/tmpfiles.d/starrocks.conf';
+
+type Range = readonly [least: number, most: number];
+
+/** Builds the condition that a sysctl is within a range. Its fix sets the lowest value of that range. */
+function sysctlCondition(
+  sysctl: string,
+  on: MachineCondition['on'],
+  [least, most]: Range,
+  why: string,
+): MachineCondition {
+  const fact = (sysctl.split('.').at(-1) ?? '').replace('-', '_');
+  return conditionFromShellProbes({
+    name: sysctl,
+    on,
+    before: null,
+    refuses: null,
+    why,
+    asks: { [fact]: readSysctlCommand(sysctl) },
+    wrong: numericProbeCheck(
+      fact,
+      (value, { host }) => (value < least || value > most) && `${sysctl} is ${value} on ${host.address}, not ${least}.`,
+    ),
+    fix: sysctlFix(sysctl, least),
+  });
+}
+
+const { POSITIVE_INFINITY: ANY } = Number;
+
+/** The conditions on kernel settings. The recommended values come from StarRocks' environment_configurations.md. */
+export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
+  conditionFromShellProbes({
+    name: 'swap is off',
+    on: 'nodes',
+    before: 'add',
+    refuses: null,
+    asks: { swap_kib: `awk 'NR > 1 { sum += $3 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
+    wrong: numericProbeCheck(
+      'swap_kib',
+      (size, { host }) => size > 0 && `${host.address} has ${Math.ceil(size / 1024)} MiB of swap.`,
+    ),
+    why: 'A node in swap may answer so late that the cluster counts it as dead.',
+    fixAsks: { swap_used_kib: `awk 'NR > 1 { sum += $4 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
+    fix: ({ answer }) => {
+      const fix = automaticFix('Switch swap off, also in /etc/fstab', [
+        runCommandChange('swapoff', '-a'),
+        runCommandChange('sed', '-i', '/^[^#].*[[:blank:]]swap[[:blank:]]/s/^/#/', '/etc/fstab'),
+        // systemd also finds swap by itself: zram, and partitions of that type once /etc/fstab names none.
+        { kind: 'try', words: ['systemctl', 'mask', 'swap.target'] },
+      ]);
+      // Switching swap off moves its pages into memory, which may be too small for them.
+      return answer?.machine['swap_used_kib'] === '0' ? fix : manualFix(fix);
+    },
+  }),
+  sysctlCondition('vm.swappiness', 'nodes', [0, 10], 'Linux may then move the memory of nodes to the disk.'),
+  sysctlCondition('vm.overcommit_memory', 'be', [1, 1], 'A BE may then get no memory although some is free.'),
+  {
+    ...sysctlCondition(
+      'vm.max_map_count',
+      'be',
+      [262_144, ANY],
+      'A BE under load ends when it may not map more memory.',
+    ),
+    before: 'add',
+  },
+  conditionFromShellProbes({
+    name: 'transparent huge pages',
+    on: 'nodes',
+    before: 'add',
+    refuses: null,
+    asks: { huge_pages: `value ${HUGE_PAGES_FILE}` },
+    wrong: ({ huge_pages: seen }, { host }) =>
+      seen.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
+    why: 'They slow down how nodes get and free memory.',
+    fix: automaticFix('Let programs choose whether they use transparent huge pages', [
+      { kind: 'write', path: AT_BOOT, lines: [`w ${HUGE_PAGES_FILE} - - - - madvise`] },
+      runCommandChange('systemd-tmpfiles', '--create', AT_BOOT),
+    ]),
+  }),
+  sysctlCondition('net.core.somaxconn', 'nodes', [1024, ANY], 'A busy node then loses new connections.'),
+  sysctlCondition(
+    'net.ipv4.tcp_abort_on_overflow',
+    'nodes',
+    [1, 1],
+    'Clients of a busy node then wait and do not try again.',
+  ),
+  sysctlCondition('kernel.threads-max', 'nodes', [120_000, ANY], 'A busy node may then get no new thread.'),
+  sysctlCondition('kernel.pid_max', 'nodes', [200_000, ANY], 'A busy node may then get no new thread.'),
+  {
+    ...sysctlCondition('fs.nr_open', 'nodes', [1_048_576, ANY], 'Containers ask for 655350 open files.'),
+    name: 'open files',
+  },
+  conditionFromShellProbes({
+    name: 'SELinux',
+    on: 'all',
+    before: null,
+    refuses: null,
+    asks: { selinux: 'timeout 3 getenforce 2>/dev/null || echo absent' },
+    wrong: ({ selinux: mode }, { host }) => /enforcing/i.test(mode) && `SELinux is enforcing on ${host.address}.`,
+    why: 'Containers can only write folders with the label container_file_t.',
+    fix: ({ host: { deploy_dir: folder } }) => ({
+      todo: 'Give them that label',
+      command: `sudo chcon -Rt container_file_t ${shellQuote(folder)}`,
+    }),
+  }),
+];

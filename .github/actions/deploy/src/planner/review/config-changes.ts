@@ -1,0 +1,222 @@
+import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
+import {
+  generatedHostFolderPath,
+  hostNameDerivedFromIp,
+  hostPort,
+  splitHostFilePath,
+} from '#compiler/contract/address.ts';
+import type { BastionAccess, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
+import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
+import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { describeFileChanges, isKeyValueFile } from '../world/describe-changes.ts';
+import { ROOT_USER } from '../world/placement.ts';
+
+/** A change in generated/, and all machines that have it. */
+export interface FileChange {
+  /** Path below the machine's folder, such as `conf/be/be.conf`; below generated/ for a file of no machine. */
+  readonly path: string;
+  /** The machines whose file changes in this way; [] if the file belongs to no machine. */
+  readonly hosts: readonly string[];
+  /** Unified hunks without a header, from the first of the machines. */
+  readonly diff: string;
+}
+
+/** Files that the review does not show, because they repeat the content of other files or go to no machine. */
+const DERIVED = new Set(['cluster.json', DIGESTS_FILE, 'README.md', ...Object.values(MONITORING_PATHS)]);
+
+/**
+ * Returns the changed files, with equal changes of many machines as one. New and removed machines are left out, because
+ * their whole folders come or go.
+ */
+export function fileChanges(base: ReadonlyMap<string, string>, head: ReadonlyMap<string, string>): FileChange[] {
+  const groups = new Map<string, { path: string; hosts: string[]; diff: string }>();
+  const paths = [...new Set([...base.keys(), ...head.keys()])].sort();
+  const known = (files: ReadonlyMap<string, string>, address: string) =>
+    [...files.keys()].some(path => path.startsWith(`${generatedHostFolderPath(address)}/`));
+  const whole = new Map<string, boolean>();
+  for (const path of paths) {
+    const [before, after] = [undigested(base.get(path)), undigested(head.get(path))];
+    if (before === after || DERIVED.has(path)) continue;
+    const { address = null, path: name = path } = splitHostFilePath(path) ?? {};
+    if (address !== null) {
+      if (!whole.has(address)) whole.set(address, !known(base, address) || !known(head, address));
+      if (whole.get(address) === true) continue;
+    }
+    const diff = createTwoFilesPatch('', '', before ?? '', after ?? '', '', '', { headerOptions: OMIT_HEADERS });
+    const key = `${name}\0${neutral(diff, address)}`;
+    const group = groups.get(key) ?? { path: name, hosts: [], diff };
+    if (address !== null) group.hosts.push(address);
+    groups.set(key, group);
+  }
+  return [...groups.values()];
+}
+
+/** Returns the settings that differ in the conf files of each machine, by `address/path`. */
+export function confChangesByFile(
+  base: ReadonlyMap<string, string>,
+  head: ReadonlyMap<string, string>,
+): Readonly<Record<string, string>> {
+  const release = String(jsonField(parseJson(head.get('cluster.json') ?? ''), 'version'));
+  return Object.fromEntries(
+    [...head].flatMap(([name, after]) => {
+      const { address, path = '' } = splitHostFilePath(name) ?? {};
+      const before = base.get(name);
+      if (address === undefined || before === undefined || before === after || !isKeyValueFile(path)) return [];
+      const changes = describeFileChanges(path, release, before, after);
+      return changes === '' ? [] : [[`${address}/${path}`, changes]];
+    }),
+  );
+}
+
+/** Takes the digests out of a file's text: they change with every file and tell a reader nothing. */
+const undigested = (text: string | undefined): string | undefined =>
+  text?.replace(/^(\w*DIGEST=)[0-9a-f]{64}$/gm, '$1…');
+
+/** Removes the machine's own address and name, so that equal changes of two machines are equal text. */
+const neutral = (text: string, address: string | null): string =>
+  address === null ? text : text.replaceAll(address, '\0').replaceAll(hostNameDerivedFromIp(address), '\0');
+
+/** A changed setting of cluster.yaml that affects how the deploy runs, but no file on a machine, such as `ssh.user`. */
+export interface DeploySettingChange {
+  /** Name in cluster.yaml: `allow_outage`, `ssh.host_key`. */
+  readonly name: string;
+  /** The machines on which the setting changes; [] for a setting of the whole cluster. */
+  readonly hosts: readonly string[];
+  readonly before: string;
+  readonly after: string;
+  /** One sentence for the person who approves the change; null if it is harmless. */
+  readonly danger: string | null;
+}
+
+type Values = Readonly<Record<string, string>>;
+
+const NONE = 'none';
+
+/** Returns the settings that differ, with equal changes of many machines as one. New machines are left out. */
+export function deploySettingChanges(base: ClusterJson | null, head: ClusterJson): DeploySettingChange[] {
+  if (base === null) return [];
+  const before = new Map(base.hosts.map(host => [host.address, host]));
+  const ofEach = head.hosts.flatMap(host => {
+    const was = before.get(host.address);
+    return was === undefined ? [] : differing(ofHost(was), ofHost(host)).map(change => ({ change, host }));
+  });
+  const ofSome = [...groupBy(ofEach, ({ change }) => JSON.stringify(change)).values()].map(group => ({
+    ...group[0].change,
+    hosts: group.map(({ host }) => host.address),
+  }));
+  const ofAll = differing(ofCluster(base), ofCluster(head)).map(change => ({ ...change, hosts: [] }));
+  return [...ofAll, ...ofSome].map(change => ({ ...change, danger: DANGERS[change.name]?.(change) ?? null }));
+}
+
+const differing = (before: Values, after: Values) =>
+  [...new Set([...Object.keys(before), ...Object.keys(after)])]
+    .map(name => ({ name, before: before[name] ?? NONE, after: after[name] ?? NONE }))
+    .filter(change => change.before !== change.after);
+
+const ofCluster = ({
+  allow_outage,
+  interrupt_jobs,
+  user,
+  password_env,
+  registry_login: login,
+  timeouts,
+}: ClusterJson): Values => ({
+  allow_outage: String(allow_outage),
+  interrupt_jobs: String(interrupt_jobs !== false),
+  'starrocks.user': user ?? ROOT_USER,
+  'starrocks.password': password_env ?? NONE,
+  ...(login !== undefined && { 'images.login': `${login.user} with ${login.password_env} at ${login.registry}` }),
+  ...Object.fromEntries(Object.entries(timeouts).map(([name, seconds]) => [`timeouts.${name}`, `${seconds} s`])),
+});
+
+const ofHost = ({ ssh, maintenance, disks_lost, root_disk, location }: CompiledHost): Values => ({
+  'ssh.ssh_host': ssh.host,
+  'ssh.port': String(ssh.port),
+  'ssh.user': ssh.user,
+  'ssh.sudo': String(ssh.sudo),
+  'ssh.host_key': ssh.host_key ?? NONE,
+  'ssh.bastion': bastionText(ssh.bastion),
+  maintenance: String(maintenance),
+  disks_lost: String(disks_lost === true),
+  root_disk: String(root_disk === true),
+  'labels.location': location ?? NONE,
+});
+
+const bastionText = (bastion: BastionAccess | null): string =>
+  bastion === null
+    ? NONE
+    : `${bastion.user}@${hostPort(bastion.host, bastion.port)}${bastion.host_key === null ? '' : ` ${bastion.host_key}`}`;
+
+type BareChange = Omit<DeploySettingChange, 'danger'>;
+
+const of = ({ hosts }: BareChange): string => hosts.join(', ');
+
+/** Returns the warning for each risky setting: one that allows an outage or loss, or sends credentials elsewhere. */
+const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> = {
+  allow_outage: ({ after }) =>
+    after === 'true'
+      ? 'allow_outage is switched on: a deploy then runs steps that make the cluster unavailable, instead of refusing them.'
+      : null,
+  disks_lost: change =>
+    change.after === 'true'
+      ? `disks_lost is set for ${of(change)}: its BEs then start without the data of empty storage folders, even if no other BE has it.`
+      : null,
+  'starrocks.password': ({ before, after }) => `The StarRocks password is taken from ${after} instead of ${before}.`,
+  'images.login': ({ before, after }) =>
+    after === NONE ? null : `The deploy logs in to a registry as ${after}; before: ${before}.`,
+  'ssh.ssh_host': change => `${of(change)} is reached at ${change.after} instead of ${change.before}.`,
+  'ssh.host_key': change =>
+    change.after === NONE
+      ? `The host key of ${of(change)} is no longer pinned in cluster.yaml: the committed known_hosts decides.`
+      : `The pinned host key of ${of(change)} changes: the deploy trusts any machine that has the new key.`,
+  'ssh.bastion': change => `SSH connections to ${of(change)} go through ${change.after} instead of ${change.before}.`,
+};
+
+/** A line of known_hosts: the names of a machine, and its key. */
+interface Line {
+  readonly names: string;
+  readonly key: string;
+}
+
+/**
+ * Parses known_hosts and skips comments. It does not validate the lines, because the deploy itself refuses invalid
+ * ones.
+ */
+const linesOf = (text: string): Line[] =>
+  text.split(/\r\n|\n|\r/).flatMap(line => {
+    const words = line.trim().split(/\s+/);
+    if (words[0] === '' || words[0]?.startsWith('#') === true) return [];
+    const at = words[0]?.startsWith('@') === true ? 2 : 1;
+    return [{ names: words.slice(0, at).join(' '), key: words.slice(at, at + 2).join(' ') }];
+  });
+
+/**
+ * Returns one sentence for added and one for removed host keys. The deploy trusts any machine that has an added key.
+ * @param fingerprint returns the fingerprint of a key's base64 text
+ */
+export function describeHostKeyChanges(
+  before: string,
+  after: string,
+  fingerprint: (base64: string) => string,
+): string[] {
+  const [old, now] = [linesOf(before), linesOf(after)];
+  const added = without(now, old);
+  const gone = without(old, now);
+  const text = ({ names, key }: Line) => {
+    const [type = '', base64 = ''] = key.split(' ');
+    return `${names} (${type} ${fingerprint(base64)})`;
+  };
+  return [
+    ...(added.length === 0
+      ? []
+      : [
+          `The deploy would trust other host keys: ${added.map(text).join(', ')}. A machine with such a key receives the commands of the deploy. Compare each key with \`ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub\` there.`,
+        ]),
+    ...(gone.length === 0 ? [] : [`The deploy would no longer trust the host keys ${gone.map(text).join(', ')}.`]),
+  ];
+}
+
+const without = (all: readonly Line[], others: readonly Line[]): Line[] =>
+  all.filter(one => !others.some(other => other.names === one.names && other.key === one.key));

@@ -1,0 +1,249 @@
+import { hostPort, isIpv6 } from '#compiler/contract/address.ts';
+import type { AuxiliaryService, ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { groupBy } from '../../base/group-by.ts';
+import { type BackendBlacklistEntry, blacklistEntriesForBackend } from '../world/blacklists.ts';
+import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
+import {
+  type BeNode,
+  blacklistedBackends,
+  type ClusterNode,
+  type ClusterView,
+  emptiedStorageFolders,
+  isComputeNode,
+  isRunningWithLostData,
+  readOnlyView,
+} from '../world/cluster-view.ts';
+import { memoize } from '../world/memoize.ts';
+import { isProxy, KEEPALIVED, openedPorts, type ServicePlacement, servicePlacementsOf } from '../world/placement.ts';
+import { describeNodes, groupDrift } from '../world/setting-drift.ts';
+import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/virtual-ip.ts';
+import {
+  type BeData,
+  findReachedMachine,
+  isNodeResponding,
+  nodeKey,
+  reachedMachines,
+  type World,
+} from '../world/world.ts';
+import type { Deviation } from './deviation.ts';
+import { roughDuration } from './time-span.ts';
+
+/** Returns a deviation for each BE that an FE has blacklisted. Its row stays alive, so nothing else shows that. */
+export const blacklistDeviations = (v: ClusterView): Deviation[] =>
+  blacklistedBackends(v).flatMap(node =>
+    [...groupBy(blacklistEntriesForBackend(v.world, node), ({ by }) => by).values()].flatMap((entries): Deviation[] => {
+      const [{ by }] = entries;
+      // Skip a dead BE that StarRocks has blacklisted by itself: it is already reported as dead.
+      if (by === 'starrocks' && node.row?.alive !== true) return [];
+      return [
+        {
+          kind: 'blacklisted',
+          severity: by === 'run' ? 'error' : 'warning',
+          node: node.key,
+          expected: 'in use for queries and writes',
+          found: `on the blacklist of ${joinWithAnd(entries.map(({ frontend }) => frontend))}, ${AUTHORS[by]}`,
+          hint: hintFor(node, by),
+        },
+      ];
+    }),
+  );
+
+const AUTHORS: Readonly<Record<BackendBlacklistEntry['by'], string>> = {
+  run: 'where a run has put it for a stop',
+  person: 'where a person has put it',
+  starrocks: 'after failed connections',
+};
+
+function hintFor(node: BeNode, by: BackendBlacklistEntry['by']): string {
+  if (by === 'run') return 'Unless that run still works, deploy: until then, writes fail if one more BE stops.';
+  if (by === 'starrocks')
+    return 'StarRocks removes the entry when the FE reaches all its ports again. If it stays, check the network between them.';
+  const list = isComputeNode(node) ? 'COMPUTE NODE' : 'BACKEND';
+  return `Deploys count it as down. To use it again, send \`DELETE ${list} BLACKLIST ${node.row?.id}\` to each of these FEs.`;
+}
+
+/** Finds BEs that keep running after they have lost data. Nothing else shows that: they answer, and stay alive. */
+export const lostDataDeviations = (desired: ClusterJson, world: World): Deviation[] =>
+  readOnlyView(desired, world)
+    .backends.filter(isRunningWithLostData)
+    .map(node => ({
+      kind: 'data-lost',
+      severity: 'error',
+      node: node.key,
+      expected: 'its data',
+      found: `${emptiedStorageFolders(node).join(' and ')} empty, while the BE runs`,
+      hint: 'Queries that read there may fail. If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.',
+    }));
+
+/** Returns how many tablets have left a draining BE, and how long the rest takes at that pace; '' if unknown. */
+export function describeDrainProgress(left: number, { tablets, seconds }: NonNullable<BeData['drain']>): string {
+  const moved = tablets - left;
+  if (left === 0 || seconds === 0) return '';
+  if (moved <= 0) return `, none moved away in ${roughDuration(seconds)}`;
+  return `, ${moved} moved away in ${roughDuration(seconds)}: about ${roughDuration((left * seconds) / moved)} to go`;
+}
+
+const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
+
+/**
+ * Warns of settings that somebody changed on running nodes, and that cluster.yaml does not mention. A deploy does not
+ * reset them, because somebody may depend on them.
+ */
+export const manuallyChangedSettingWarnings = (v: ClusterView): Deviation[] =>
+  groupDrift(v, ({ declared }) => !declared).map(({ name, running, expected, nodes, where, toKeep }) => ({
+    kind: 'set-by-hand',
+    severity: 'warning',
+    node: keyOf(nodes),
+    expected: `${name} at its default${expected === '' ? '' : ` of ${expected}`}`,
+    found: `${running || 'an empty value'}${nodes.length === 1 ? '' : ` on ${where}`}`,
+    hint: `The next restart takes it back. ${toKeep}`,
+  }));
+
+/** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
+export const unreadableSettingDeviations = (v: ClusterView): Deviation[] => [
+  ...unreadOfNodes(v),
+  ...(v.desired.variables !== undefined && v.rows?.variables === undefined ? [UNREAD_VARIABLES] : []),
+];
+
+const UNREAD_VARIABLES: Deviation = {
+  kind: 'settings-unread',
+  severity: 'warning',
+  node: null,
+  expected: 'the values of its global variables',
+  found: 'none, because StarRocks did not tell them',
+  hint: 'Look again later: this run has neither compared nor set them.',
+};
+
+function unreadOfNodes({ frontends, backends, world }: ClusterView): Deviation[] {
+  const unread = [...frontends, ...backends].flatMap(node => {
+    const drift = world.setting_drift?.[node.key];
+    return drift?.known === false ? [{ node, reason: drift.reason }] : [];
+  });
+  return [...groupBy(unread, ({ node, reason }) => `${node.service.kind} ${reason}`).values()].map(group => {
+    const nodes = group.map(({ node }) => node);
+    return {
+      kind: 'settings-unread',
+      severity: 'warning',
+      node: keyOf(nodes),
+      expected: `the running settings of ${describeNodes(nodes)}`,
+      found: `none, because ${group[0].reason}`,
+      hint: 'Look again later: this run has compared only their conf files.',
+    };
+  });
+}
+
+const byNode = memoize((v: ClusterView) => {
+  const differences = sqlReconcilers.flatMap(([, entry]) => entry.differences(v));
+  const all = differences.flatMap(({ at, finding }): Deviation[] => {
+    const node = at === null || typeof at === 'string' ? at : at.key;
+    return finding === undefined ? [] : [{ severity: 'error', node, ...finding }];
+  });
+  return groupBy(all, ({ node }) => node ?? '');
+});
+
+/**
+ * Returns the deviations in configuration that is applied with SQL, such as root's password or a location label.
+ * @param node `address/service`; null for the whole cluster
+ */
+export const sqlManagedConfigDeviations = (v: ClusterView, node: string | null): readonly Deviation[] =>
+  byNode(v).get(node ?? '') ?? [];
+
+/** Reports each proxy or monitoring service that does not work, and machines that wrongly have the virtual IP. */
+export const proxyAndMonitoringDeviations = (desired: ClusterJson, after: World): Deviation[] => [
+  ...silentTools(desired, after),
+  ...strayAddresses(desired, after),
+];
+
+function silentTools(desired: ClusterJson, after: World): Deviation[] {
+  return servicePlacementsOf(desired.hosts).tools.flatMap((tool): Deviation[] => {
+    const found = troubleOf(tool, after);
+    if (found === null) return [];
+    const { host, service, key } = tool;
+    const logs = `npm run repair -- logs --hosts ${host.address} --service ${service.name}`;
+    const hint = `Deploy: it starts what does not run. If that does not help, read the log: \`${logs}\`.`;
+    // A change that is not deployed yet is no reason for an alarm.
+    const severity = found === OUTDATED ? 'warning' : 'error';
+    return [{ kind: 'silent', severity, node: key, expected: `an answer at ${urlOf(tool)}`, found, hint }];
+  });
+}
+
+/**
+ * Finds machines that have the virtual IP and should not. Clients then alternate between machines, and lose their
+ * connections.
+ */
+function strayAddresses(desired: ClusterJson, { hosts }: World): Deviation[] {
+  const stray = { kind: 'stray-address', severity: 'error' } as const;
+  const left = [...reachedMachines(hosts)].flatMap(([host, machine]): Deviation[] => {
+    const { keepalived } = machine;
+    if (keepalived?.holds !== true || runsKeepalived(machine)) return [];
+    const { address } = keepalived;
+    const hint = `If cluster.yaml still has keepalived there, deploy. If not, run \`ip address flush to ${address}/${isIpv6(address) ? 128 : 32}\` there.`;
+    const found = `keepalived was killed, and has left ${address} on the machine`;
+    return [{ ...stray, node: nodeKey(host, KEEPALIVED), expected: `no ${address} without keepalived`, found, hint }];
+  });
+  const address = virtualIpOf(desired.hosts)?.address;
+  const holders = address === undefined ? [] : virtualIpHolders(address, hosts);
+  if (left.length > 0 || holders.length < 2) return left;
+  const hint =
+    'Let IP protocol 112 (VRRP) pass between these machines, in their firewalls and in those of the network.';
+  return [
+    { ...stray, node: null, expected: `${address} on one machine`, found: `it is on ${holders.join(' and ')}`, hint },
+  ];
+}
+
+type Row = Readonly<Record<string, string>>;
+
+/** Returns one row of the status table for each monitoring service. */
+export const monitoringTableRows = (desired: ClusterJson, after: World): Row[] =>
+  servicePlacementsOf(desired.hosts).tools.flatMap(tool =>
+    isProxy(tool.service.name) ? [] : { Monitoring: tool.service.kind, ...stateOf(tool, after) },
+  );
+
+/** Returns one row for each proxy through which clients connect. */
+export const proxyTableRows = (desired: ClusterJson, after: World): Row[] =>
+  servicePlacementsOf(desired.hosts).tools.flatMap(tool =>
+    isProxy(tool.service.name) ? { 'For clients': nameOf(tool, after), ...stateOf(tool, after) } : [],
+  );
+
+/**
+ * Returns a proxy's name for the status table. For keepalived it adds the host, because all instances share one URL.
+ */
+function nameOf(
+  { host, service: { kind, moving_address } }: ServicePlacement<AuxiliaryService>,
+  { hosts }: World,
+): string {
+  if (moving_address === undefined) return kind;
+  return `${kind} on ${host.address}${virtualIpHolders(moving_address, hosts).includes(host.address) ? ' (has the address)' : ''}`;
+}
+
+const stateOf = (tool: ServicePlacement<AuxiliaryService>, after: World): Row => ({
+  URL: urlOf(tool),
+  State: after.hosts[tool.host.address]?.known === true ? (troubleOf(tool, after) ?? 'answers') : 'unknown',
+});
+
+const urlOf = ({ host, service }: ServicePlacement<AuxiliaryService>): string =>
+  `${isProxy(service.name) ? 'mysql' : 'http'}://${hostPort(service.moving_address ?? host.address, service.port)}`;
+
+const OUTDATED = 'its container has another definition';
+
+/** Says why a proxy or monitoring service does not work; null if it works, or if its machine did not answer. */
+function troubleOf(
+  { host, service, key }: ServicePlacement<AuxiliaryService>,
+  { hosts, answers }: World,
+): string | null {
+  const machine = findReachedMachine(hosts, host.address);
+  if (machine === undefined) return null;
+  const { containers, listeners } = machine;
+  const container = containers.find(one => one.service === service.name);
+  const ports = Object.values(openedPorts(service));
+  const taken = listeners.find(({ port, service: by }) => ports.includes(port) && by !== service.name);
+  if (taken !== undefined) return `port ${taken.port} is in use by ${taken.service ?? taken.owner}`;
+  if (container === undefined) return 'no container';
+  if (container.state !== 'running') {
+    const code = container.exit === undefined ? '' : `, and its last exit code was ${container.exit.code}`;
+    return `its container is ${container.state}${code}`;
+  }
+  if (container.digest !== service.digest) return OUTDATED;
+  return isNodeResponding(answers, key) ? null : 'no answer';
+}

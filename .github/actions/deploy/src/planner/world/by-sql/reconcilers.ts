@@ -1,0 +1,254 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
+import { updateBackendRow, updateClusterRows } from '../build-world.ts';
+import { type ClusterNode, type ClusterView, isComputeNode, isSelectedAndReachable } from '../cluster-view.ts';
+import { confValueEqualsReportedValue } from '../conf-values.ts';
+import type { MachineOperation } from '../machine-operations.ts';
+import { nodeHostAndPort } from '../placement.ts';
+import { type ClusterStatusRows, type GlobalVariable, type World, wantedLocationLabel } from '../world.ts';
+import type { SqlConfigDeviation, SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
+import { liveSettingsReconciler } from './settings.ts';
+
+const ROOT_WITHOUT_PASSWORD: SqlConfigDeviation = {
+  kind: 'root-open',
+  expected: 'root with the configured password',
+  found: 'root logs in with no password',
+  hint: 'Deploy again: it sets the password while root has none.',
+};
+
+/** Sets the password of StarRocks' root user to the configured one, if root has no password yet. */
+const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassword' }> = {
+  kind: 'setRootPassword',
+  title: "set root's password",
+  text: "setting root's password",
+  differences({ rows, desired }) {
+    if (rows?.root_open !== true) return [];
+    return [
+      {
+        wave: rootPasswordReconciler.title,
+        at: null,
+        reason: 'root has no password yet',
+        statement: { kind: 'setRootPassword' },
+        ...(desired.password_env !== null && { finding: ROOT_WITHOUT_PASSWORD }),
+      },
+    ];
+  },
+  after: world => updateClusterRows(world, () => ({ root_open: false })),
+  founded: ({ password_env }) => ({ root_open: password_env !== null }),
+  reviewed: (world, base, head) =>
+    updateClusterRows(world, () => ({ root_open: base.password_env === null && head.password_env !== null })),
+  proofKey: (_, { root_open }) => String(root_open),
+};
+
+/**
+ * Creates the StarRocks user that cluster.yaml names, with the rights that a deploy needs. The run does this as root.
+ */
+const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }> = {
+  kind: 'createUser',
+  title: 'create the StarRocks user for deploys',
+  text: 'creating the user',
+  differences({ rows, desired }) {
+    if (rows?.user_missing !== true) return [];
+    const reason = `${desired.user} does not exist yet, and gets root's password`;
+    return [{ wave: deployUserReconciler.title, at: null, reason, statement: { kind: 'createUser' } }];
+  },
+  after: world => updateClusterRows(world, () => ({ user_missing: false })),
+  founded: desired => ({ user_missing: desired.user !== undefined }),
+  reviewed: (world, base, head) =>
+    updateClusterRows(world, () => ({ user_missing: head.user !== undefined && head.user !== base.user })),
+  proofKey: (_, { user_missing }) => String(user_missing === true),
+};
+
+/*
+ * StarRocks accepts a storage volume that it cannot write to, and a cluster with tables cannot be founded again on
+ * another one. So a deploy tests a write before it founds the cluster, and before it changes the volume.
+ */
+
+/** Returns the operations that test a write to object storage from the node's machine; [] without shared data. */
+export const objectStorageWriteTestOperations = (
+  { desired }: ClusterView,
+  { host }: Pick<ClusterNode, 'host'>,
+): readonly MachineOperation[] =>
+  desired.shared_data === undefined ? [] : [{ kind: 'tryVolume', host: host.address }];
+
+/** Creates the storage volume or updates its properties and secrets, and makes it the default volume. */
+const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' }> = {
+  kind: 'setVolume',
+  title: 'set the storage volume',
+  text: 'setting the storage volume',
+  differences(v) {
+    const found = v.rows?.volume;
+    if (found === undefined || (found?.current && found.is_default)) return [];
+    const from = v.frontends.find(isSelectedAndReachable);
+    if (from === undefined) return [];
+    const reason =
+      found === null
+        ? 'the cluster has no storage volume yet'
+        : found.current
+          ? `${found.name} is not the default`
+          : 'its properties or secrets differ';
+    const statement = { kind: 'setVolume' } as const;
+    return [
+      {
+        wave: storageVolumeReconciler.title,
+        at: from.host.address,
+        reason,
+        first: objectStorageWriteTestOperations(v, from),
+        statement,
+      },
+    ];
+  },
+  after: (world, _, { shared_data }) =>
+    updateClusterRows(world, () => ({
+      volume: { name: 'volume', location: shared_data?.location ?? '', is_default: true, current: true },
+    })),
+  founded: ({ shared_data }) => (shared_data === undefined ? {} : { volume: null }),
+  reviewed(world, base, head) {
+    const current = JSON.stringify(base.shared_data) === JSON.stringify(head.shared_data);
+    return updateClusterRows(world, rows => (rows.volume ? { volume: { ...rows.volume, current } } : {}));
+  },
+  proofKey: (_, rows) => JSON.stringify(rows.volume) ?? '',
+};
+
+interface SetLocation {
+  readonly kind: 'setLocation';
+  readonly host: string;
+  readonly port: number;
+  readonly location: string;
+}
+
+/** Sets each BE's location label, and clears a label that was removed from cluster.yaml. */
+const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
+  kind: 'setLocation',
+  title: 'label SERVICE on HOST',
+  text: 'labelling the BE',
+  headline: ({ hosts }) => `labels ${hosts}`,
+  differences: v =>
+    v.backends.flatMap((node): SqlConfigDifference<SetLocation>[] => {
+      const { host, row } = node;
+      const location = wantedLocationLabel(v.world, host);
+      if (isComputeNode(node) || row === null || location === null || row.location === location) return [];
+      return [
+        {
+          wave: 'set location labels',
+          at: node,
+          reason: location === '' ? `cluster.yaml no longer names ${row.location}` : `its location is ${location}`,
+          statement: { kind: 'setLocation', ...nodeHostAndPort(node), location },
+          finding: {
+            kind: 'wrong-location',
+            expected: location || 'no location',
+            found: row.location || 'no location',
+            hint: 'Deploy again: it sets the label.',
+          },
+        },
+      ];
+    }),
+  after: (world, { location, host, port }) => updateBackendRow(world, { host, port }, { location }),
+  // The plan's safety proof already tells states apart by each BE's label, so nothing is added here.
+  proofKey: () => '',
+};
+
+export interface SetVariablesStatement {
+  readonly kind: 'setVariables';
+  /** The new value of each global variable, by name; null resets it to StarRocks' default. */
+  readonly values: Readonly<Record<string, string | null>>;
+}
+
+/** Returns the names of the variables that a run has to read. */
+export const variablesToRead = (
+  { variables }: ClusterJson,
+  { old_variables }: Pick<World, 'old_variables'>,
+): string[] => Object.keys({ ...variables, ...old_variables });
+
+/** Normalizes a value of sql_mode for comparison, because StarRocks sorts its words and writes them in capitals. */
+const modes = (text: string): string => [...new Set(text.toUpperCase().match(/\w+/g))].sort().join();
+
+/** Whether a global variable has the wanted value. If `wanted` is null, it must have StarRocks' default. */
+export function variableHasValue(name: string, found: GlobalVariable | undefined, wanted: string | null): boolean {
+  if (found === undefined) return false;
+  if (wanted === null) return found.isDefault;
+  return name === 'sql_mode' ? modes(found.value) === modes(wanted) : confValueEqualsReportedValue(found.value, wanted);
+}
+
+const SHOWN = 5;
+
+/**
+ * Sets global variables to their declared values. Resets a variable that was removed from cluster.yaml, if it still has
+ * a value that the file once gave it. Leaves all others alone: an upgrade keeps the old release's defaults, so an
+ * unusual value does not prove that a person has set it.
+ */
+const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
+  kind: 'setVariables',
+  title: 'set global variables',
+  text: 'setting global variables',
+  headline: ({ reasons }) => `sets ${reasons}`,
+  differences({ desired, world, rows }) {
+    const found = rows?.variables;
+    if (found === undefined) return [];
+    const left = Object.entries(world.old_variables ?? {}).flatMap(([name, old]) =>
+      old.some(value => variableHasValue(name, found[name], value)) ? [[name, null] as const] : [],
+    );
+    const changes = [...Object.entries(desired.variables ?? {}), ...left].filter(
+      ([name, wanted]) => !variableHasValue(name, found[name], wanted),
+    );
+    if (changes.length === 0) return [];
+    const shown = (value: string | null) => (value === '' ? 'empty' : (value ?? 'default'));
+    const texts = changes.map(([name, wanted]) => {
+      const was = found[name]?.value;
+      return was === undefined ? `${name} = ${shown(wanted)}` : `${name} ${shown(was)} → ${shown(wanted)}`;
+    });
+    const statement = { kind: 'setVariables', values: Object.fromEntries(changes) } as const;
+    return [{ wave: globalVariablesReconciler.title, at: null, reason: abbreviateList(texts, SHOWN), statement }];
+  },
+  after: (world, { values }) =>
+    updateClusterRows(world, rows => ({ variables: { ...rows.variables, ...asShown(values) } })),
+  founded: desired => (desired.variables === undefined ? {} : { variables: {} }),
+  reviewed(world, base, head) {
+    const left = Object.entries(base.variables ?? {}).filter(([name]) => head.variables?.[name] === undefined);
+    const old_variables = Object.fromEntries(left.map(([name, value]) => [name, [value]]));
+    const found = variablesToRead(head, { old_variables }).flatMap(name => {
+      const byDefault = sqlVariableDefault(name, base.version);
+      const value = base.variables?.[name] ?? byDefault;
+      return value === undefined ? [] : [[name, { value, isDefault: value === byDefault }] as const];
+    });
+    if (left.length === 0 && head.variables === undefined) return world;
+    return updateClusterRows({ ...world, old_variables }, () => ({ variables: Object.fromEntries(found) }));
+  },
+  proofKey: (_, rows) => JSON.stringify(rows.variables) ?? '',
+};
+
+const asShown = (values: SetVariablesStatement['values']): Record<string, GlobalVariable> =>
+  Object.fromEntries(
+    Object.entries(values).map(([name, value]) => [name, { value: value ?? '', isDefault: value === null }]),
+  );
+
+/** One reconciler for each part of cluster.yaml that is applied with SQL. The key is the action of its plan steps. */
+export const SQL_RECONCILERS_BY_ACTION = {
+  password: rootPasswordReconciler,
+  volume: storageVolumeReconciler,
+  user: deployUserReconciler,
+  set: liveSettingsReconciler,
+  label: locationLabelReconciler,
+  variables: globalVariablesReconciler,
+};
+
+export type SqlStepAction = keyof typeof SQL_RECONCILERS_BY_ACTION;
+
+/** Any SQL statement that one of the reconcilers sends. */
+export type SqlReconcilerStatement = Parameters<(typeof SQL_RECONCILERS_BY_ACTION)[SqlStepAction]['after']>[1];
+
+export const sqlReconcilers = Object.entries(SQL_RECONCILERS_BY_ACTION) as readonly (readonly [
+  SqlStepAction,
+  SqlConfigReconciler<SqlReconcilerStatement>,
+])[];
+
+export const SQL_STEP_TITLES = Object.fromEntries(
+  sqlReconcilers.map(([action, { title }]) => [action, title]),
+) as Readonly<Record<SqlStepAction, string>>;
+
+export const sqlStateOfNewCluster = (desired: ClusterJson): Partial<ClusterStatusRows> =>
+  Object.assign({}, ...sqlReconcilers.map(([, entry]) => entry.founded?.(desired)));
+
+export const withSqlStateOfBaseCommit = (world: World, base: ClusterJson, head: ClusterJson): World =>
+  sqlReconcilers.reduce((at, [, entry]) => entry.reviewed?.(at, base, head) ?? at, world);

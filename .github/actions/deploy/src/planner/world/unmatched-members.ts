@@ -1,0 +1,284 @@
+import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import {
+  allFrontends,
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isComputeNode,
+  nodeDataMatchesClusterId,
+  undeclaredBackendMembers,
+} from './cluster-view.ts';
+import { memberEndpoint, nodeKindOfMember, renameHostSql } from './member-rows.ts';
+import { memoize } from './memoize.ts';
+import { backendPlacementOf, isComputeService, servicePlacementsOf } from './placement.ts';
+import {
+  type BackendRow,
+  type ClusterStatusRows,
+  type DeployMarker,
+  type FrontendRow,
+  IPV4_MAPPED_PREFIX,
+  isBackendAt,
+  type ObservedMachine,
+} from './world.ts';
+
+/** Returns the IP of an address or host name, as a machine of the cluster resolves it; undefined if unknown. */
+const resolvedIpOf = ({ names = {} }: Pick<ClusterStatusRows, 'names'>, address: string): string | undefined =>
+  isHostNameRatherThanIp(address) ? names[address] : address.replace(IPV4_MAPPED_PREFIX, '');
+
+/**
+ * Rewrites the rows of BEs to the addresses that cluster.yaml has for their machines. StarRocks lets people register a
+ * running BE under another name of its machine, and it stays the same BE with the same data. That is not true of an FE,
+ * which starts only in the mode (IP or FQDN) in which it is registered.
+ */
+export function withBackendAddressesFromConfig(
+  rows: ClusterStatusRows,
+  hosts: readonly CompiledHost[],
+): ClusterStatusRows {
+  const places = servicePlacementsOf(hosts);
+  const isTaken = (host: string, port: number) => rows.backends.some(row => isBackendAt(row, { host, port }));
+  const backends = rows.backends.map((row): BackendRow => {
+    const { host: registered, heartbeat_port: port } = row;
+    if (row.computes === true || backendPlacementOf(places, row) !== undefined) return row;
+    const found = places.backends.filter(
+      ({ host, service }) =>
+        !isComputeService(service) &&
+        service.ports.heartbeat_service_port === port &&
+        !isTaken(host.address, port) &&
+        resolvedIpOf(rows, host.address) !== undefined &&
+        resolvedIpOf(rows, host.address) === resolvedIpOf(rows, registered),
+    );
+    const [one, ...more] = found;
+    return one === undefined || more.length > 0 ? row : { ...row, host: one.host.address, registered };
+  });
+  // If two rows now have the same address and port, return the original rows, so that a person sees the duplicate.
+  const owners = backends.map(memberEndpoint);
+  return new Set(owners).size === owners.length ? { ...rows, backends } : rows;
+}
+
+type Address = Parameters<typeof isBackendAt>[1];
+
+/** Returns the statement with the name by which StarRocks knows the BE. */
+export function statementWithRegisteredAddress<
+  S extends { readonly kind: string; readonly node?: Address } & Partial<Address>,
+>(statement: S, { backends }: Pick<ClusterStatusRows, 'backends'>): S {
+  const nameOf = (one: Address): string => backends.find(row => isBackendAt(row, one))?.registered ?? one.host;
+  const { node, host, port } = statement;
+  if (node !== undefined) return { ...statement, node: { ...node, host: nameOf(node) } };
+  return host === undefined || port === undefined ? statement : { ...statement, host: nameOf({ host, port }) };
+}
+
+/**
+ * A node that StarRocks has registered under a host name, while cluster.yaml declares it by address. StarRocks'
+ * documentation tells people how to rename the nodes of a running cluster in this way.
+ */
+export interface MemberRegisteredByHostName {
+  readonly row: FrontendRow | BackendRow;
+  /** The declared nodes that the row may belong to: just one if its name resolves, or if only one node lacks a row. */
+  readonly nodes: readonly ClusterNode[];
+  /** Whether the row cannot be renamed, so that it must be dropped before the node can register by its address. */
+  readonly isReplaced: boolean;
+  readonly message: string;
+  readonly hint: string;
+}
+
+/** Returns the rows of declared nodes that are registered under a host name. */
+export const membersRegisteredByHostName = memoize((v: ClusterView): readonly MemberRegisteredByHostName[] => {
+  const { rows } = v;
+  if (rows === null) return [];
+  const own = new Set<object | null>(allFrontends(v).map(node => node.row));
+  const frontends = rows.frontends
+    .filter(row => usesHostNames(v, row) && !own.has(row))
+    .map(row => ({
+      row,
+      nodes: v.frontends.filter(
+        node => node.service.ports.edit_log_port === row.edit_log_port && mayBeRowOf(v, node, row),
+      ),
+    }));
+  const backends = undeclaredBackendMembers(v)
+    .filter(row => usesHostNames(v, row))
+    .map(row => ({
+      row,
+      nodes: v.backends.filter(
+        node =>
+          node.service.ports.heartbeat_service_port === row.heartbeat_port &&
+          isComputeNode(node) === (row.computes === true) &&
+          mayBeRowOf(v, node, row),
+      ),
+    }));
+  const all: readonly Claim[] = [...frontends, ...backends].filter(({ nodes }) => nodes.length > 0);
+  return all.map(claim => {
+    const isCertain =
+      claim.nodes.length === 1 && all.filter(one => one.nodes.some(node => claim.nodes.includes(node))).length === 1;
+    return { ...claim, isReplaced: !mayBeRunning(claim) && !canRename(v, claim.row), ...textOf(v, claim, isCertain) };
+  });
+});
+
+/** Whether the row or cluster.yaml uses host names. Only then can two different addresses mean the same machine. */
+const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | BackendRow): boolean =>
+  isHostNameRatherThanIp(host) || isHostNameRatherThanIp(desired.master_host);
+
+type Claim = Pick<MemberRegisteredByHostName, 'row' | 'nodes'>;
+
+/** Returns the address of the row's machine: the one in cluster.yaml if exactly one node fits, else the row's own. */
+export const machineAddressOfMember = ({ row, nodes: [first, ...more] }: Claim): string =>
+  first === undefined || more.length > 0 ? row.host : first.host.address;
+
+/**
+ * Whether the node is alive or answers directly. A running node looks dead if the leader cannot reach it by its name.
+ */
+const mayBeRunning = ({ row, nodes }: Claim): boolean => row.alive || nodes.some(node => node.answers === true);
+
+/**
+ * Whether the row may belong to this node. Compares their IPs if the row's name resolves on the leader's machine.
+ * Otherwise checks that the node's machine has a container, and no data of another cluster.
+ */
+function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | BackendRow): boolean {
+  if (node.row !== null) return false;
+  const address = resolvedIpOf(v.rows ?? {}, row.host);
+  if (address !== undefined) return address === resolvedIpOf(v.rows ?? {}, node.host.address);
+  const { machine, service } = node;
+  if (machine === null) return true;
+  const isThere = node.container !== null || machine.by_hand.some(one => one.service === service.name);
+  return isThere && nodeDataMatchesClusterId(v, node) && !(row.alive && node.answers === false);
+}
+
+const formOf = ({ host }: FrontendRow | BackendRow): string => (isHostNameRatherThanIp(host) ? 'a name' : 'an address');
+
+/**
+ * Whether StarRocks can change the address of this node. It cannot for compute nodes, observers, or the BEs of a
+ * cluster on object storage. These hold no data of their own.
+ */
+const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
+  'edit_log_port' in row ? row.role !== 'OBSERVER' : row.computes !== true && desired.shared_data === undefined;
+
+function textOf(
+  v: ClusterView,
+  claim: Claim,
+  isCertain: boolean,
+): Pick<MemberRegisteredByHostName, 'message' | 'hint'> {
+  const { row, nodes } = claim;
+  const hosts = nodes.map(node => node.host.address).join(' or ');
+  if (isCertain) {
+    const message = `The ${nodeKindOfMember(row)} of ${hosts} is registered by ${formOf(row)}, ${memberEndpoint(row)}.`;
+    return { message, hint: renameBackHint(v, claim, hosts) };
+  }
+  return {
+    message: `A ${nodeKindOfMember(row)} is registered by ${formOf(row)}, ${memberEndpoint(row)}. It may be that of ${hosts}.`,
+    hint: `Find out whose name ${row.host} is. ${renameBackHint(v, claim, 'ADDRESS')}`,
+  };
+}
+
+/** Says how to give the node its address back. A BE can be renamed while it runs, an FE only while it is stopped. */
+function renameBackHint(v: ClusterView, claim: Claim, address: string): string {
+  const { row, nodes } = claim;
+  const isFrontend = 'edit_log_port' in row;
+  const rename = renameHostSql(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address);
+  if (canRename(v, row) && !isFrontend)
+    return `Give it back the address that cluster.yaml has: \`${rename}\`. It keeps its data and does not restart.`;
+  if (mayBeRunning(claim)) {
+    const [node] = nodes.filter(one => one.container !== null);
+    const how =
+      node === undefined
+        ? ''
+        : ` with \`npm run repair -- stop --hosts ${address} --service ${node.service.name} --reason …\``;
+    const then = canRename(v, row) ? `run \`${rename}\` on another FE, and deploy` : 'run this again for the next step';
+    return `It can get back the address that cluster.yaml has only while it is stopped. Stop it${how}, then ${then}.`;
+  }
+  return canRename(v, row)
+    ? `Give it back the address that cluster.yaml has, \`${rename}\`, and deploy.`
+    : `It holds no data of its own. Remove this row with \`npm run repair -- drop --hosts ${row.host} --reason …\`, and deploy: that registers it by its address.`;
+}
+
+/** Returns the machine's deploy marker if another cluster wrote it; null if the machine is free or in this cluster. */
+export const deployMarkerOfOtherCluster = (
+  { marker }: ObservedMachine,
+  { cluster }: ClusterJson,
+): DeployMarker | null => (marker === null || marker.cluster === cluster ? null : marker);
+
+/**
+ * Whether the SHOW results came from a machine with StarRocks that this tool did not start. They may then describe
+ * another cluster.
+ */
+export const areRowsFromUnmanagedFe = ({ rows, machines }: ClusterView): boolean =>
+  (machines.get(rows?.asked ?? '')?.strangers.length ?? 0) > 0;
+
+/** A registered node that neither cluster.yaml nor its history in git names by the address and port of its row. */
+export interface UndeclaredMember {
+  readonly code: 'E_RENAMED' | 'E_FE_PORT_MOVED' | 'E_BE_PORT_MOVED' | 'E_COMPUTE_NODES' | 'E_UNKNOWN_MEMBER';
+  readonly row: FrontendRow | BackendRow;
+  /** The declared nodes that the row may belong to; [] if it belongs to none of them. */
+  readonly nodes: readonly ClusterNode[];
+  readonly message: string;
+  /** Advice for the user. It never suggests dropping a live node, which may be somebody else's or have another name. */
+  readonly hint: string;
+}
+
+export const undeclaredMembers = memoize((v: ClusterView): readonly UndeclaredMember[] => {
+  const { rows } = v;
+  if (rows === null) return [];
+  const own = new Set<object | null>(allFrontends(v).map(node => node.row));
+  const known = new Map(membersRegisteredByHostName(v).map(one => [one.row, one]));
+  const all = [...rows.frontends.filter(row => !own.has(row)), ...undeclaredBackendMembers(v)];
+  return all.map((row): UndeclaredMember => {
+    const found = known.get(row);
+    if (found !== undefined) return { code: 'E_RENAMED', ...found };
+    return 'edit_log_port' in row ? strangeFrontend(v, row) : strangeBackend(v, row);
+  });
+});
+
+const inNoFile = (row: FrontendRow | BackendRow): string =>
+  `The ${nodeKindOfMember(row)} ${memberEndpoint(row)} is registered${row.alive ? ' and alive' : ''}, but it is neither in cluster.yaml nor in its git history.`;
+
+/** Returns the advice for dropping a node. Use it only for a node that is down, and whose machine is gone for good. */
+const dropRow = ({ host }: FrontendRow | BackendRow): string =>
+  `\`npm run repair -- drop --hosts ${host} --reason …\` removes its row.`;
+
+function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
+  const node = v.frontends.find(one => one.host.address === row.host);
+  if (node !== undefined) {
+    return {
+      code: 'E_FE_PORT_MOVED',
+      row,
+      nodes: [node],
+      message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${v.desired.fe_ports.edit_log_port}.`,
+      hint: "An FE's edit_log_port is part of its identity, and all FEs share it: put the old port back. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.",
+    };
+  }
+  const gone = row.alive ? '' : ` If its machine is gone for good, ${dropRow(row)}`;
+  return {
+    code: 'E_UNKNOWN_MEMBER',
+    row,
+    nodes: [],
+    message: inNoFile(row),
+    hint: `Add its machine to cluster.yaml.${gone}`,
+  };
+}
+
+/** Explains a row that matches no declared BE: either a node's port has changed, or nobody declared the node. */
+function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredMember {
+  const { host, heartbeat_port: port } = row;
+  const cn = row.computes === true;
+  const what = nodeKindOfMember(row);
+  const node = v.backends.find(one => one.host.address === host && one.row === null && isComputeNode(one) === cn);
+  if (node !== undefined) {
+    return {
+      code: 'E_BE_PORT_MOVED',
+      row,
+      nodes: [node],
+      message: `The ${what} of ${host} is registered with heartbeat_service_port ${port}, but cluster.yaml has another port.`,
+      hint: `Its address and heartbeat_service_port are its identity: put the old port back, or take the ${what} out (\`${cn ? 'cn' : 'be'}: none\`), deploy until it is gone, and add it with the new port.`,
+    };
+  }
+  const unnamed = { row, nodes: [], message: inNoFile(row) };
+  const gone = row.alive ? '' : ` If its machine is gone for good, ${cn ? dropRow(row) : dropBackendRow(row)}`;
+  return cn
+    ? { code: 'E_COMPUTE_NODES', ...unnamed, hint: `Write \`cn: true\` at its host in cluster.yaml.${gone}` }
+    : { code: 'E_UNKNOWN_MEMBER', ...unnamed, hint: `Add it to cluster.yaml.${gone}` };
+}
+
+const dropBackendRow = (row: BackendRow): string =>
+  row.tablet_num === 0
+    ? dropRow(row)
+    : `let StarRocks copy its ${row.tablet_num} tablets from other BEs with \`ALTER SYSTEM DECOMMISSION BACKEND "${memberEndpoint(row)}"\`. Once none is left, ${dropRow(row)}`;

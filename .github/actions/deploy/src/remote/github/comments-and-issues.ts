@@ -1,0 +1,146 @@
+import { DeployError } from '../../base/error.ts';
+import { fetchTokenAccount, type GitHub, type GitHubAuthor, GitHubError, matchesOwnGitHubAccount } from './client.ts';
+
+interface Comment {
+  readonly id: number;
+  readonly body: string | null;
+  readonly user: GitHubAuthor | null;
+}
+
+export type CommentUpsertResult = 'created' | 'updated' | 'unchanged';
+
+/**
+ * Creates our one comment on a pull request, or updates it in place. If there are several, updates the oldest.
+ * @param body text that begins with the marker
+ * @throws GitHubError if there is no comment of ours and none could be written; DeployError E_OLD_PLAN if an earlier
+ * comment could not be updated
+ */
+export async function upsertComment(
+  github: GitHub,
+  pull: number,
+  marker: string,
+  body: string,
+): Promise<CommentUpsertResult> {
+  const updated = await updateComment(github, pull, marker, body);
+  if (updated !== null) return updated;
+  await github.post(`issues/${pull}/comments`, { body });
+  return 'created';
+}
+
+/** Updates our comment on a pull request. Returns null, and creates none, if it does not exist. */
+export async function updateComment(
+  github: GitHub,
+  pull: number,
+  marker: string,
+  body: string,
+): Promise<'updated' | 'unchanged' | null> {
+  const all = await github.list<Comment>(`issues/${pull}/comments`).catch(rethrowAsOutdatedCommentError);
+  const marked = all.filter(comment => comment.body?.startsWith(marker) === true);
+  const ours = marked.length === 0 ? () => false : matchesOwnGitHubAccount(await fetchTokenAccount(github));
+  const [there] = marked.filter(comment => ours(comment.user));
+  if (there === undefined) return null;
+  if (there.body === body) return 'unchanged';
+  await github.patch(`issues/comments/${there.id}`, { body }).catch(error => {
+    throw oldPlan('still shows the plan of an earlier commit', error);
+  });
+  return 'updated';
+}
+
+/**
+ * Rethrows a failure to read a pull request's comments as E_OLD_PLAN, which warns that our comment may show an outdated
+ * plan. A permission error is rethrown unchanged, because a token that cannot read comments has not written one.
+ */
+export function rethrowAsOutdatedCommentError(error: unknown): never {
+  if (error instanceof GitHubError && error.problem.code === 'E_GITHUB_FORBIDDEN') throw error;
+  throw oldPlan('may still show the plan of an earlier commit', error);
+}
+
+function oldPlan(what: string, error: unknown): unknown {
+  if (!(error instanceof GitHubError)) return error;
+  const { message, hint } = error.problem;
+  return new DeployError({
+    code: 'E_OLD_PLAN',
+    step: 'github',
+    message: `The comment on this pull request ${what}. ${message}`,
+    hint: `The plan of this commit is in the job summary. ${hint}`,
+  });
+}
+
+interface Issue {
+  readonly number: number;
+  readonly state: 'open' | 'closed';
+  readonly title: string;
+  readonly body: string | null;
+  readonly user: GitHubAuthor | null;
+  readonly labels: readonly { readonly name: string }[];
+  /** Set for a pull request, which GitHub lists as an issue too. */
+  readonly pull_request?: unknown;
+}
+
+export interface IssueText {
+  readonly title: string;
+  /** The issue's text. It must begin with the hidden marker by which `syncIssue` finds the issue again. */
+  readonly body: string;
+}
+
+export type IssueSyncResult = 'opened' | 'updated' | 'unchanged' | 'reopened' | 'closed' | 'none';
+
+/**
+ * The label of the issue that reports differences from cluster.yaml, used to find it quickly among thousands. The issue
+ * may lack the label, because a token may not be allowed to set labels, and a person may remove it.
+ */
+const LABEL = 'starrocks-drift';
+/** The account under which a workflow's token writes. It is hard-coded because such a token cannot look itself up. */
+const WORKFLOW_BOT = 'github-actions[bot]';
+
+/**
+ * Keeps one issue of ours up to date: finds it by its marker, opens it if there is something to report, and closes it
+ * with a comment if not. Opens a closed issue again instead of writing a second one.
+ * @param text returns the new text from the old one; null if all is well
+ */
+export async function syncIssue(
+  github: GitHub,
+  marker: string,
+  text: (before: string | null) => IssueText | null,
+  farewell: string,
+): Promise<IssueSyncResult> {
+  const there = await find(github, marker);
+  const open = there?.state === 'open';
+  const wanted = text(open ? there.body : null);
+  if (there === undefined) {
+    if (wanted === null) return 'none';
+    await github.post('issues', { ...wanted, labels: [LABEL] });
+    return 'opened';
+  }
+  if (wanted === null) {
+    if (!open) return 'none';
+    await github.post(`issues/${there.number}/comments`, { body: farewell });
+    await github.patch(`issues/${there.number}`, { state: 'closed', state_reason: 'completed' });
+    return 'closed';
+  }
+  if (!there.labels.some(({ name }) => name === LABEL)) {
+    await github.post(`issues/${there.number}/labels`, { labels: [LABEL] });
+  }
+  if (open && there.body === wanted.body && there.title === wanted.title) return 'unchanged';
+  await github.patch(`issues/${there.number}`, { ...wanted, state: 'open' });
+  return open ? 'updated' : 'reopened';
+}
+
+/**
+ * Finds this tool's issue whose text begins with `marker`: the open one, or else the newest. Searches by label first,
+ * then by author.
+ */
+async function find(github: GitHub, marker: string): Promise<Issue | undefined> {
+  const me = await fetchTokenAccount(github);
+  const ours = matchesOwnGitHubAccount(me);
+  const creator = encodeURIComponent(me?.login ?? WORKFLOW_BOT);
+  for (const filter of [`labels=${LABEL}`, `creator=${creator}`]) {
+    const all = await github.list<Issue>(`issues?state=all&${filter}&sort=created&direction=asc`);
+    const mine = all.filter(
+      issue => issue.pull_request === undefined && issue.body?.startsWith(marker) === true && ours(issue.user),
+    );
+    const found = mine.find(issue => issue.state === 'open') ?? mine.at(-1);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}

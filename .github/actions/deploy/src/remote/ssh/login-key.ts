@@ -1,0 +1,300 @@
+import { connect } from 'node:net';
+import ssh2, {
+  type AnyAuthMethod,
+  type BaseAgent,
+  type ParsedKey,
+  type SignCallback,
+  type SigningRequestOptions,
+} from 'ssh2';
+import { normalizeToAscii } from '#compiler/source/file-characters.ts';
+import { DeployError } from '../../base/error.ts';
+import { readSshString, readSshStrings } from './ssh-string.ts';
+
+/** An SSH key with which this program can log in. */
+export interface LoginKey {
+  /** The file that holds it; null for a key in ssh-agent. */
+  readonly file: string | null;
+  /** The public key in the binary format of the SSH protocol; null if it cannot be read without the passphrase. */
+  readonly publicKey: Buffer | null;
+  /**
+   * `open`: the key is usable. `locked`: its passphrase was not asked for yet. `closed`: the right one was not given.
+   */
+  readonly state: 'open' | 'locked' | 'closed';
+  /** The private key's text and its passphrase, which must be masked in all output. */
+  readonly secrets: readonly string[];
+  /** Offers the key to a machine. Calls `accepted` if the machine knows the key but its passphrase is still missing. */
+  login(username: string, accepted: () => void): AnyAuthMethod;
+  /** Gets the passphrase, once for all machines. */
+  unlock(): Promise<void>;
+}
+
+type Sign = (data: Buffer, options: SigningRequestOptions, done: SignCallback) => void;
+
+/**
+ * Returns an ssh2 agent with only one key. ssh2 offers all keys of an agent without saying which one the machine
+ * accepted, so each key gets its own agent.
+ */
+function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
+  // Declared here, because at the top level the class would load ssh2 for every command.
+  class SingleKeyAgent extends ssh2.BaseAgent {
+    override getIdentities(done: (error: undefined, keys: Buffer[]) => void): void {
+      done(undefined, [publicKey]);
+    }
+
+    override sign(
+      _key: unknown,
+      data: Buffer,
+      options: SigningRequestOptions | SignCallback,
+      done?: SignCallback,
+    ): void {
+      if (typeof options === 'function') sign(data, {}, options);
+      else if (done !== undefined) sign(data, options, done);
+    }
+  }
+  return new SingleKeyAgent();
+}
+
+/** Whether ssh2 can log in with a key of this kind: it cannot with certificates and security keys. */
+export const isSupportedKey = (publicKey: Buffer): boolean => !(ssh2.utils.parseKey(publicKey) instanceof Error);
+
+/** Returns a login key that is held by ssh-agent. The agent signs, so this program never sees the private key. */
+export function loginKeyFromSshAgent(socket: string, publicKey: Buffer): LoginKey {
+  const agent = ssh2.createAgent(socket);
+  const sign: Sign = (data, options, done) => agent.sign(publicKey, data, options, done);
+  return {
+    file: null,
+    publicKey,
+    state: 'open',
+    secrets: [],
+    login: username => ({ type: 'agent', username, agent: singleKeyAgent(publicKey, sign) }),
+    unlock: async () => undefined,
+  };
+}
+
+export class PrivateKeyFile implements LoginKey {
+  readonly file: string;
+  readonly #text: string;
+  readonly #ask: () => Promise<string | null>;
+  #publicKey: Buffer | null;
+  #passphrase: string | null = null;
+  #key: ParsedKey | null = null;
+  #asked: Promise<void> | null = null;
+  #closed = false;
+
+  /**
+   * @param pub the file's public half, from the file beside it, or null
+   * @param ask returns the passphrase, or null if the right one is not given
+   * @throws DeployError E_KEY_FORMAT if it is no private key that ssh2 can use
+   */
+  constructor(file: string, text: string, pub: Buffer | null, ask: () => Promise<string | null>) {
+    this.file = file;
+    this.#text = text;
+    this.#ask = ask;
+    this.#publicKey = publicKeyOf(text) ?? pub;
+    if (!needsPassphrase(text, null)) this.#open(null);
+  }
+
+  get publicKey(): Buffer | null {
+    return this.#publicKey;
+  }
+
+  get secrets(): readonly string[] {
+    return [this.#text, ...(this.#passphrase ? [this.#passphrase] : [])];
+  }
+
+  get state(): LoginKey['state'] {
+    if (this.#key !== null) return 'open';
+    return this.#closed ? 'closed' : 'locked';
+  }
+
+  login(username: string, accepted: () => void): AnyAuthMethod {
+    if (this.#key !== null) return { type: 'publickey', username, key: this.#key };
+    const sign: Sign = (data, { hash }, done) => {
+      // Another machine may have needed the passphrase in the meantime.
+      if (this.#key !== null) return done(undefined, this.#key.sign(data, hash));
+      accepted();
+      done(new Error(`the passphrase of ${this.file} is missing`));
+    };
+    return { type: 'agent', username, agent: singleKeyAgent(this.#publicKey ?? Buffer.alloc(0), sign) };
+  }
+
+  unlock(): Promise<void> {
+    this.#asked ??= this.#ask().then(passphrase => {
+      if (passphrase === null) this.#closed = true;
+      else this.#open(passphrase);
+    });
+    return this.#asked;
+  }
+
+  #open(passphrase: string | null): void {
+    this.#key = readPrivateKey(this.#text, passphrase);
+    this.#passphrase = passphrase;
+    this.#publicKey = this.#key.getPublicSSH();
+  }
+}
+
+/**
+ * How long to wait for ssh-agent. A forwarded agent whose connection has died may accept a request and never answer.
+ */
+const AGENT_TIMEOUT_MS = 3000;
+
+/**
+ * The ssh-agent message types that ask for the list of keys and return it: SSH_AGENTC_REQUEST_IDENTITIES and
+ * SSH_AGENT_IDENTITIES_ANSWER in draft-ietf-sshm-ssh-agent.
+ */
+const [ASK, ANSWER] = [11, 12];
+
+/**
+ * Lists the public keys of an ssh-agent, in the binary format of the SSH protocol. ssh2's own function would silently
+ * leave out certificates and security keys.
+ * @returns [] if no agent answers at that socket
+ */
+export function listAgentKeys(socketPath: string): Promise<readonly Buffer[]> {
+  const socket = connect(socketPath);
+  let answer = Buffer.alloc(0);
+  return new Promise<readonly Buffer[]>(resolve => {
+    const none = () => resolve([]);
+    socket.setTimeout(AGENT_TIMEOUT_MS, none).on('error', none).on('close', none);
+    socket.on('data', chunk => {
+      answer = Buffer.concat([answer, chunk]);
+      const whole = readSshString(answer);
+      if (whole !== null) resolve(parseIdentities(whole));
+    });
+    socket.write(Buffer.from([0, 0, 0, 1, ASK]));
+  }).finally(() => socket.destroy());
+}
+
+/** Extracts the public keys from ssh-agent's list: a type byte, the number of keys, then each key and its comment. */
+function parseIdentities(answer: Buffer): readonly Buffer[] {
+  const strings = answer[0] === ANSWER ? readSshStrings(answer, 5) : null;
+  return (strings ?? []).filter((_, index) => index % 2 === 0);
+}
+
+const keyFormatError = (message: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_KEY_FORMAT', message, hint });
+
+const PASTE_HINT =
+  'Paste the whole file, from -----BEGIN to -----END, for example with `gh secret set SSH_PRIVATE_KEY < FILE`.';
+
+interface CachedKey {
+  readonly given: string;
+  readonly passphrase: string | null;
+  readonly key: ParsedKey;
+}
+
+let lastKey: CachedKey | null = null;
+
+/**
+ * Reads a private key, and repairs the damage that pasting does to it.
+ * @throws DeployError E_KEY_FORMAT, never with a part of the key
+ */
+export function readPrivateKey(given: string, passphrase: string | null): ParsedKey {
+  // ssh2 needs most of a second to decrypt a key, so do it once for the run and not once for each machine.
+  if (lastKey?.given !== given || lastKey.passphrase !== passphrase)
+    // An empty secret means no passphrase. ssh-keygen reads only the first line of a passphrase.
+    lastKey = { given, passphrase, key: parsePrivateKey(given, passphrase?.replace(/[\r\n]+$/, '') || null) };
+  return lastKey.key;
+}
+
+/** Returns true if the key is encrypted, and this passphrase is missing or wrong. */
+export function needsPassphrase(given: string, passphrase: string | null): boolean {
+  try {
+    readPrivateKey(given, passphrase);
+    return false;
+  } catch (error) {
+    return error instanceof DeployError && error.problem.message.includes('passphrase');
+  }
+}
+
+const MAGIC = 'openssh-key-v1\0';
+
+/**
+ * The public half of a private key, in the binary format of the SSH protocol. OpenSSH's own format shows it without the
+ * passphrase.
+ * @returns null for older formats
+ */
+export function publicKeyOf(given: string): Buffer | null {
+  const [, , body = ''] = WHOLE_KEY.exec(repairPastedKey(given)) ?? [];
+  const bytes = Buffer.from(body, 'base64');
+  if (!bytes.toString('latin1').startsWith(MAGIC)) return null;
+  // Skip the four fields before the public key: cipher, key derivation, its options, and the number of keys.
+  let at = MAGIC.length;
+  for (let skipped = 0; skipped < 3; skipped += 1) at += 4 + (readSshString(bytes, at)?.length ?? 0);
+  return readSshString(bytes, at + 4);
+}
+
+function parsePrivateKey(given: string, passphrase: string | null): ParsedKey {
+  const text = repairPastedKey(given);
+  if (text === '')
+    throw keyFormatError(
+      'The SSH key is empty.',
+      'Check that the secret is set, and that this job names the environment that has it.',
+    );
+  if (/^(ssh-|ecdsa-)/.test(text) || text.includes('BEGIN PUBLIC KEY') || text.includes('BEGIN SSH2 PUBLIC KEY')) {
+    throw keyFormatError('The SSH key is a public key.', `Give the private one, the file without .pub. ${PASTE_HINT}`);
+  }
+  if (text.includes('BEGIN PRIVATE KEY') || text.includes('BEGIN ENCRYPTED PRIVATE KEY')) {
+    throw keyFormatError(
+      'The SSH key is in PKCS#8 format.',
+      'Convert a copy to OpenSSH format: `ssh-keygen -p -N "" -f COPY`, and give that.',
+    );
+  }
+  if (text.includes('PuTTY-User-Key-File')) {
+    throw keyFormatError(
+      'The SSH key is in PuTTY format.',
+      'Convert it: `puttygen KEY.ppk -O private-openssh -o KEY`.',
+    );
+  }
+  if (!text.includes('-----BEGIN'))
+    throw keyFormatError('The SSH key is not a private key: it has no BEGIN line.', PASTE_HINT);
+  if (!text.includes('-----END')) throw keyFormatError('The SSH key is cut off: it has no END line.', PASTE_HINT);
+  const key = ssh2.utils.parseKey(text, passphrase ?? undefined);
+  if (!(key instanceof Error) && key.isPrivateKey()) return key;
+  const why = key instanceof Error ? key.message : '';
+  if (/no passphrase given/i.test(why)) {
+    throw keyFormatError(
+      'The SSH key is protected by a passphrase, and none was given.',
+      'Give the input ssh-passphrase (in a terminal SSH_PASSPHRASE), or a key without one.',
+    );
+  }
+  if (/bad passphrase|integrity check|bad decrypt/i.test(why))
+    throw keyFormatError('The passphrase of the SSH key is wrong.', 'Correct ssh-passphrase.');
+  throw keyFormatError(
+    'The SSH key cannot be read: it is damaged, or of a kind that is not supported.',
+    `Use an Ed25519 or RSA key in OpenSSH format. ${PASTE_HINT}`,
+  );
+}
+
+const WHOLE_KEY = /(-----BEGIN [A-Z ]+-----)(.*?)(-----END [A-Z ]+-----)/s;
+
+/**
+ * Repairs the text of a private key that was damaged by pasting or saving. It handles other line ends, a literal `\n`,
+ * surrounding quotes or a variable name, indentation, base64 or UTF-16 encoding, spaces in place of line breaks, and
+ * dashes that a word processor has joined.
+ */
+function repairPastedKey(given: string): string {
+  const text = decodeIfBase64(plainText(given));
+  const [, begin, body = '', end] = WHOLE_KEY.exec(text) ?? [];
+  if (begin === undefined) return text;
+  const lines = body.trim().split(body.trim().includes('\n') ? '\n' : /\s+/);
+  return `${[begin, ...lines.map(line => line.trim()), end].join('\n')}\n`;
+}
+
+/**
+ * Cleans up the text of a pasted key: removes the NULs of UTF-16 that was read as UTF-8, and resolves escapes such as
+ * `\n`. That is safe because a real key contains no backslash.
+ */
+const plainText = (given: string): string =>
+  normalizeToAscii(given)
+    .replaceAll('\0', '')
+    .replaceAll(/\\r|\r(?=\n)/g, '')
+    .replaceAll(/\\n|\r/g, '\n')
+    .replaceAll('\\/', '/')
+    .replaceAll(/[-\u2010-\u2015]+(BEGIN|END) ([A-Z ]+)[-\u2010-\u2015]+/g, '-----$1 $2-----')
+    .replaceAll(/^[\s"']+|[\s"',;]+$/g, '');
+
+function decodeIfBase64(text: string): string {
+  if (text.includes('-----BEGIN') || !/^[A-Za-z0-9+/=\s]+$/.test(text)) return text;
+  const decoded = Buffer.from(text, 'base64').toString('utf8');
+  return decoded.includes('-----BEGIN') ? plainText(decoded) : text;
+}

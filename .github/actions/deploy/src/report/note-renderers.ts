@@ -1,0 +1,143 @@
+import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import type { Problem } from '../base/error.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
+import { shortenProblemDetail, withoutLogPrefix } from '../diagnose/logs.ts';
+import { codeFence, EMPTY_PAGE_SECTION, escapeMarkdown, type PageSection } from './markdown.ts';
+import {
+  affectedHostsText,
+  colonSeparatedPrefix,
+  messageWithHostPrefix,
+  type Note,
+  postponedChangeNotes,
+  problemNote,
+} from './note.ts';
+import {
+  type ColourMode,
+  firstLines,
+  SEVERITY_STYLES,
+  styledText,
+  wrapText,
+  wrapWithHangingIndent,
+} from './terminal-text.ts';
+
+/**
+ * Renders a note in full as plain text: the affected hosts, the error code and the message, then details and the hint.
+ */
+export function renderNoteForLog(note: Note, colour: ColourMode): string {
+  const { severity, step, kind, code, message, detail, hint } = note;
+  const label = code ?? (kind === null ? severity : `${kind}:`);
+  const where = escapeControlCharacters(colonSeparatedPrefix(affectedHostsText(note), step));
+  return [
+    `${where}${styledText(colour, SEVERITY_STYLES[severity], escapeControlCharacters(label))} ${escapeControlCharacters(message)}`,
+    ...detail.map(line => `    | ${escapeControlCharacters(line)}`),
+    ...(hint === '' ? [] : [`    ${escapeControlCharacters(hint)}`]),
+  ].join('\n');
+}
+
+/** Renders a problem for a log or a terminal. */
+export const problemText = (problem: Problem, colour: ColourMode = 'never'): string =>
+  renderNoteForLog(problemNote(problem), colour);
+
+const MARKS: Record<DiagnosticSeverity, string> = { error: '✗', warning: '!', notice: '·' };
+
+/** The most screen lines that all details of a note may take, and the most that one wrapped detail line may take. */
+const DETAIL_LINES = 6;
+const ONE_DETAIL_LINES = 3;
+
+/**
+ * Renders a note for an 80-column terminal: a severity symbol, the affected hosts and the message, then the details and
+ * what to do.
+ * @param messageLines the most lines that the message may take
+ */
+export function renderNoteForTerminal(
+  note: Note,
+  colour: ColourMode,
+  messageLines = Number.POSITIVE_INFINITY,
+): string[] {
+  const { severity, code, detail, hint, command } = note;
+  const mark = styledText(colour, SEVERITY_STYLES[severity], MARKS[severity]);
+  const text = `${messageWithHostPrefix(note)}${code === null ? '' : ` ${code}`}`;
+  const [head = '', ...rest] = firstLines(messageLines, wrapText(text, 2));
+  const explanation = [...detailLines(detail), ...(hint === '' ? [] : wrapText(hint, 2))];
+  return [
+    `${mark} ${head.trimStart()}`,
+    ...rest,
+    ...explanation.map(line => styledText(colour, 'dim', line)),
+    // A command stays on one line, so that it can be copied.
+    ...(command === '' ? [] : [`  ${escapeControlCharacters(command)}`]),
+  ];
+}
+
+/**
+ * Keeps the first notes that fit into `room` lines. The very first note is always kept, and cut if it is too long.
+ * @param notes the rendered lines of each note
+ * @returns the kept lines, and in `omitted` a sentence that counts the other notes and ends with a space; '' if all fit
+ */
+export function fitNotesToScreen(
+  notes: readonly (readonly string[])[],
+  room: number,
+): { readonly lines: string[]; readonly omitted: string } {
+  const shown = notes.filter((_, at) => at === 0 || notes.slice(0, at + 1).flat().length <= room);
+  const count = notes.length - shown.length;
+  return { lines: shown.flat().slice(0, room), omitted: count === 0 ? '' : `${count} more to know. ` };
+}
+
+/**
+ * Fits a note's detail lines, such as a log excerpt, on the screen. Prefers to wrap a long line and to show fewer
+ * lines, because the cause of an error is often at the end of a line.
+ */
+function detailLines(detail: readonly string[]): string[] {
+  const shown: string[][] = [];
+  for (const line of shortenProblemDetail(detail)) {
+    const lines = firstLines(ONE_DETAIL_LINES, wrapWithHangingIndent('  | ', withoutLogPrefix(line).trim()));
+    if (shown.flat().length + lines.length > DETAIL_LINES) break;
+    shown.push(lines);
+  }
+  const left = detail.length - shown.length;
+  return [...shown.flat(), ...(left > 0 ? [`  | … ${plural(left, 'more line')}`] : [])];
+}
+
+/** Renders a note as an item of a list, with its detail below it. */
+export const noteAsListItem = (note: Note): string =>
+  [`- ${oneLine(note)}`, ...codeFence(note.detail).map(line => `  ${line}`)].join('\n');
+
+/** Renders a note as one line of a GitHub alert box (`> …`), without the failed step and the detail lines. */
+export const noteAsAlertBoxLine = (note: Note): string => `> ${oneLine({ ...note, step: null })}  `;
+
+function oneLine(note: Note): string {
+  const { step, kind, code, message, hint } = note;
+  const text = `${escapeMarkdown(colonSeparatedPrefix(affectedHostsText(note), step, kind))}${escapeMarkdown(message)} ${escapeMarkdown(hint)}`;
+  return code === null ? text : `\`${code}\` ${text}`;
+}
+
+/**
+ * Renders a note as the paragraphs that explain a failed run, without its detail.
+ * @param cause the note of a diagnosis that explains it, whose hint replaces the note's own
+ */
+export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] {
+  const { places, step, kind, code, message } = note;
+  const doing = step?.replace(` on ${places[0]}`, '') ?? null;
+  const where = [affectedHostsText(note), doing].filter(part => part !== null).join(', ') || 'The cluster';
+  return [
+    `**${escapeMarkdown(where)}:** ${escapeMarkdown(`${colonSeparatedPrefix(kind)}${message}`)}${code === null ? '' : ` \`${code}\``}`,
+    ...(cause === undefined
+      ? []
+      : [`**Most likely cause:** ${escapeMarkdown(cause.message)} Seen: ${escapeMarkdown(cause.detail.join(' '))}`]),
+    `**Next:** ${escapeMarkdown((cause ?? note).hint)}`,
+  ];
+}
+
+/** Returns a warning box that lists the changes that a deploy postpones to a later run, followed by their details. */
+export function postponedChangesBox(rank: number, waiting: readonly Problem[] | undefined): PageSection {
+  const notes = postponedChangeNotes(waiting);
+  if (notes.length === 0) return EMPTY_PAGE_SECTION;
+  const detail = notes.flatMap(note => codeFence(note.detail));
+  return {
+    rank,
+    lines: 'reasons',
+    before: ['> [!WARNING]', '> **This is left for later. A deploy does everything else.**  '],
+    body: notes.map(noteAsAlertBoxLine),
+    after: ['', ...(detail.length === 0 ? [] : [...detail, ''])],
+  };
+}

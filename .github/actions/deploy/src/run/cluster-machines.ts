@@ -1,0 +1,243 @@
+import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { DeployError, nullOnDeployError } from '../base/error.ts';
+import { hasUnreadOrAutomaticBlacklists } from '../planner/world/blacklists.ts';
+import { type SetSettingsStatement, worldAfterSettingsChange } from '../planner/world/by-sql/settings.ts';
+import type { Operation } from '../planner/world/operation.ts';
+import { servicePlacementsOf } from '../planner/world/placement.ts';
+import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/setting-drift.ts';
+import type { SqlStatement } from '../planner/world/sql-operations.ts';
+import { type ClusterStatusRows, knownValue, unknownWithReason, type World } from '../planner/world/world.ts';
+import { MachineConnections } from '../remote/machine/connections.ts';
+import type { MachineSession } from '../remote/machine/session.ts';
+import { MachineSessions } from '../remote/machine/sessions.ts';
+import type { DesiredState } from '../remote/repository/desired-state.ts';
+import type { RunProvenance } from '../remote/repository/provenance.ts';
+import type { SshLoginOptions } from '../remote/ssh/login.ts';
+import { hasBePortChanged, LiveCluster } from '../remote/starrocks/live-cluster.ts';
+import { sqlAccountOf } from '../remote/starrocks/login.ts';
+import { volumeSettings } from '../remote/starrocks/storage-volume.ts';
+import type { FleetOperations, ObservationScope } from './converge-types.ts';
+
+export interface ClusterMachinesOptions {
+  readonly desired: DesiredState;
+  readonly provenance: RunProvenance;
+  readonly connection: Omit<SshLoginOptions, 'limitSeconds'>;
+  readonly password: string | null;
+  /** Number of machines to connect to, and to upload to, at the same time. */
+  readonly parallelism: number;
+  /** Values that no output may show. */
+  readonly secrets: readonly string[];
+  /** Secret values, by the name of their environment variable. */
+  readonly service_secrets?: Readonly<Record<string, string>>;
+}
+
+/** The machines of one run, and the cluster that runs on them. */
+export class ClusterMachines implements FleetOperations {
+  readonly #declared: readonly CompiledHost[];
+  /** The machines by address. Each has its services from cluster.yaml, and those that are being removed from it. */
+  readonly #hosts: Map<string, CompiledHost>;
+  readonly connections: MachineConnections;
+  readonly #sessions: MachineSessions;
+  readonly live: LiveCluster;
+  readonly #signal: AbortSignal | undefined;
+  /** The statements that have changed settings of running nodes since the last observation. */
+  readonly #given: SetSettingsStatement[] = [];
+
+  constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: ClusterMachinesOptions) {
+    const { cluster, files } = desired;
+    const { service_secrets = {} } = rest;
+    const { run, actor, commit, repository } = provenance;
+    this.#declared = cluster.hosts;
+    this.#signal = connection.signal;
+    this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
+    this.connections = new MachineConnections({ cluster, connection, parallelism });
+    this.#sessions = new MachineSessions(this.connections, {
+      cluster,
+      files,
+      owner: { run, actor, commit },
+      repository,
+      secrets,
+      service_secrets,
+      counters: connection.counters,
+      signal: connection.signal,
+    });
+    const volume = cluster.shared_data && volumeSettings(cluster.shared_data, service_secrets);
+    this.live = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);
+  }
+
+  get locked(): ReadonlySet<string> {
+    return this.#sessions.addresses;
+  }
+
+  /** Why machines could not be reached or asked, by address. */
+  get unreached(): ReadonlyMap<string, DeployError> {
+    return this.connections.unreached;
+  }
+
+  /**
+   * Connects to all machines.
+   * @param history facts from git about earlier deploys, which decide what else is read
+   * @returns the first observation of the machines and the cluster
+   */
+  async connect(history: Pick<World, 'old_variables'> = {}): Promise<World> {
+    const hosts = await this.observeMachines();
+    // `observe` opens no tunnel to machines without containers, so test their port forwarding here.
+    const bare = [...this.#hosts.values()].filter(({ address }) => {
+      const answer = hosts[address];
+      return answer?.known === true && answer.value.containers.length === 0;
+    });
+    const [world] = await Promise.all([
+      this.observe({ ...initialObservedState(hosts, null), ...history }, { machines: [], answers: 'all' }),
+      ...bare.map(host => this.connections.forwards(host)),
+    ]);
+    return { ...world, hosts: this.connections.withNonForwardingAsUnknown(world.hosts) };
+  }
+
+  /** Observes only the machines, which needs no running StarRocks. */
+  observeMachines(): Promise<World['hosts']> {
+    return this.#observed(this.#declared);
+  }
+
+  async #observed(hosts: readonly CompiledHost[]): Promise<World['hosts']> {
+    const seen = hosts.map(async host => [host.address, await this.connections.observe(host)] as const);
+    return Object.fromEntries(await Promise.all(seen));
+  }
+
+  /**
+   * Adds the machines whose nodes are being removed to `world`, and observes them with their last compiled settings.
+   */
+  async follow(world: World, leaving: readonly CompiledHost[]): Promise<World> {
+    if (leaving.length === 0) return world;
+    for (const host of leaving) this.#hosts.set(host.address, withLeavingServices(this.#hosts.get(host.address), host));
+    const whole = leaving.map(host => this.#hosts.get(host.address) ?? host);
+    const hosts = { ...world.hosts, ...(await this.#observed(whole)) };
+    const answers = await this.live.probeNodes(whole, hosts, world.cluster);
+    return { ...world, hosts, leaving, answers: { ...world.answers, ...answers } };
+  }
+
+  async observe(before: World, { machines: wanted, answers: of }: ObservationScope): Promise<World> {
+    const chosen = wanted === 'all' ? this.connections.addresses : wanted;
+    const peers = this.#peersOf(chosen);
+    const machines = [...new Set([...chosen, ...peers.map(({ address }) => address)])];
+    const asked = [...this.#hosts.values()].filter(({ address }) => of === 'all' || of.includes(address));
+    // Leave out the old state of the machines that are being observed again. Their nodes are queried at the same time,
+    // and outdated facts must not decide which nodes are skipped.
+    const settled = Object.fromEntries(Object.entries(before.hosts).filter(([address]) => !machines.includes(address)));
+    const again = async (address: string) => {
+      const peer = peers.find(host => host.address === address);
+      const now = (await this.#sessions.observe(address)) ?? (peer && (await this.connections.observe(peer)));
+      return now ?? before.hosts[address] ?? unknownWithReason('it was never asked');
+    };
+    const [seen, rows, answers] = await Promise.all([
+      Promise.all(machines.map(async address => [address, await again(address)] as const)),
+      this.live.readRows({ ...before, hosts: settled }),
+      this.live.probeNodes(asked, settled, before.cluster),
+    ]);
+    const hosts = { ...before.hosts, ...Object.fromEntries(seen) };
+    const cluster = await this.live.withTableFacts(rows, hosts);
+    // Find the BEs whose port has changed, and probe them again: the first probe used the old port.
+    const moved = asked.filter(host => hasBePortChanged(host, before.cluster, cluster));
+    const [late, moving] = await Promise.all([
+      this.live.probeNodes(moved, settled, cluster),
+      this.live.probeKeepalived(asked, hosts),
+    ]);
+    // Update the known settings with those just applied, instead of reading them again: a query that BEs run may hang
+    // while one of them restarts.
+    const given = this.#given.splice(0).reduce(worldAfterSettingsChange, before);
+    const earlier = forgetDriftOfStoppedNodes(given, key => hasProcessEndedBetween(before.hosts, hosts, key));
+    const world = { ...earlier, hosts, cluster, answers: { ...before.answers, ...answers, ...late, ...moving } };
+    const [switches, blacklists] = await Promise.all([
+      cluster.known ? this.live.switches(hosts) : {},
+      cluster.known && (of === 'all' || hasUnreadOrAutomaticBlacklists(before)) ? this.live.blacklists(world) : {},
+    ]);
+    return { ...world, switches, ...blacklists };
+  }
+
+  /**
+   * Returns all keepalived machines if `addresses` includes one of them; otherwise []. They are always observed
+   * together, because the virtual IP moves between them.
+   */
+  #peersOf(addresses: readonly string[]): readonly CompiledHost[] {
+    const peers = servicePlacementsOf(this.#declared).tools.flatMap(({ host, service }) =>
+      service.kind === 'keepalived' && this.connections.addresses.includes(host.address) ? host : [],
+    );
+    return peers.some(({ address }) => addresses.includes(address)) ? peers : [];
+  }
+
+  async run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
+    if (operation.kind === 'sql') return this.#apply(operation.statement, told);
+    if (operation.kind === 'tryVolume') return this.live.checkVolume(this.connections.wayTo(operation.host));
+    return this.#sessions.run(operation, then, told);
+  }
+
+  async #apply(statement: SqlStatement, told?: (progress: string) => void): Promise<void> {
+    try {
+      await this.live.apply(statement, { told, signal: this.#signal });
+      if (statement.kind === 'setSettings') this.#given.push(statement);
+    } catch (error) {
+      // If StarRocks refuses to change a setting at runtime, record that on the machine, so that later runs do not
+      // retry.
+      if (statement.kind === 'setSettings' && error instanceof DeployError && error.problem.code === 'E_SETTING') {
+        const { service, node, expects, digest } = statement;
+        await nullOnDeployError(
+          this.#sessions.run({ kind: 'decline', host: node.host, service, expects, digest }, 'more'),
+        );
+      }
+      throw error;
+    }
+  }
+
+  open(host: CompiledHost): Promise<MachineSession> {
+    return this.#sessions.open(this.#hosts.get(host.address) ?? host);
+  }
+
+  release(address: string): Promise<void> {
+    return this.#sessions.release(address);
+  }
+
+  async releaseAll(): Promise<void> {
+    await Promise.all([...this.locked].map(address => this.release(address)));
+  }
+
+  logs(address: string, service: ServiceName): Promise<string> {
+    return this.#sessions.logs(address, service);
+  }
+
+  record(addresses: ReadonlySet<string>, text: string): Promise<string[]> {
+    return this.#sessions.record(addresses, text);
+  }
+
+  async close(): Promise<void> {
+    await this.#sessions.close();
+    this.disconnect();
+  }
+
+  /** Closes the connections without waiting for anything. */
+  disconnect(): void {
+    this.connections.close();
+  }
+}
+
+/** Returns a `ClusterMachines` that connects only to these hosts. */
+export function clusterMachinesForHosts(
+  hosts: readonly CompiledHost[],
+  options: ClusterMachinesOptions,
+): ClusterMachines {
+  const { desired } = options;
+  return new ClusterMachines({ ...options, desired: { ...desired, cluster: { ...desired.cluster, hosts } } });
+}
+
+/**
+ * Returns the initial observed state (`World`) of a cluster, in which no node has been probed yet.
+ * @param rows the cluster's members as an FE listed them; null if no FE was asked
+ */
+export function initialObservedState(hosts: World['hosts'], rows: ClusterStatusRows | null): World {
+  const cluster = rows === null ? unknownWithReason('not asked yet') : knownValue(rows);
+  return { hosts, cluster, leaving: [], answers: {}, switches: {} };
+}
+
+/** Merges the services that leave a machine with those that stay on it. */
+function withLeavingServices(stays: CompiledHost | undefined, leaves: CompiledHost): CompiledHost {
+  if (stays === undefined) return leaves;
+  return { ...stays, fe: stays.fe ?? leaves.fe, be: [...stays.be, ...leaves.be] };
+}

@@ -1,0 +1,119 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../base/error.ts';
+import { evaluateAllMachineConditions, probesForMachineChecks } from '../diagnose/machine-checks.ts';
+import type { ConditionResult, MachineChange, MachineCheckInput } from '../planner/conditions/condition.ts';
+import { formatSelfResolvedIps, SELF_RESOLVED_IPS_PROBE_NAME } from '../planner/conditions/host-names.ts';
+import { isBlockedConnection, UNREACHABLE_FROM_PEERS_PROBE_NAME } from '../planner/conditions/network.ts';
+import { type ObservedMachine, reachedMachines } from '../planner/world/world.ts';
+import { machineFixCommand } from '../remote/machine/make-change.ts';
+import { parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
+import { requestedHosts } from './chosen-hosts.ts';
+import { type ClusterMachines, clusterMachinesForHosts } from './cluster-machines.ts';
+import type { RunOptions } from './run-state.ts';
+
+export interface ExaminedMachine {
+  readonly host: CompiledHost;
+  readonly machine: ObservedMachine;
+  /** The result of every requirement check that applies to this machine. */
+  readonly found: readonly ConditionResult[];
+}
+
+export interface MachineCheckResults {
+  readonly machines: readonly ExaminedMachine[];
+  /** Why machines were not examined, by address. */
+  readonly unreached: ReadonlyMap<string, DeployError>;
+}
+
+type Answered = MachineCheckInput & Required<Pick<MachineCheckInput, 'answer'>>;
+
+/** Adds to each machine's facts those that need the other machines' answers, such as whether they can connect to it. */
+function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
+  if (all.length < 2) return [...all];
+  const own = formatSelfResolvedIps(all);
+  const ways = all.flatMap(({ answer }) => Object.entries(answer.reach));
+  const shut = new Set(ways.flatMap(([to, found]) => (isBlockedConnection(found) ? [to.replace(/:\d+$/, '')] : [])));
+  return all.map(one => {
+    const machine = {
+      ...one.answer.machine,
+      [UNREACHABLE_FROM_PEERS_PROBE_NAME]: shut.has(one.host.address) ? 'yes' : 'no',
+      [SELF_RESOLVED_IPS_PROBE_NAME]: own,
+    };
+    return { ...one, answer: { ...one.answer, machine } };
+  });
+}
+
+/** The timeout of one fix on a machine. It is long, because installing a package may need a large download. */
+const CHANGE_MS = 30 * 60_000;
+
+/** Checks and prepares the chosen machines of cluster.yaml, deployed or not, over one connection to each. */
+export class MachineExaminer {
+  readonly #options: RunOptions;
+  readonly #hosts: readonly CompiledHost[];
+  readonly #machines: ClusterMachines;
+
+  constructor(options: RunOptions) {
+    this.#options = options;
+    this.#hosts = requestedHosts(options);
+    this.#machines = clusterMachinesForHosts(this.#hosts, options);
+  }
+
+  /** Runs the checks of `doctor`. */
+  async look(): Promise<MachineCheckResults> {
+    const machines = reachedMachines(await this.#machines.observeMachines());
+    const fleet = { desired: this.#options.desired.cluster, machines };
+    const unreached = new Map([...this.#machines.unreached].filter(([address]) => !machines.has(address)));
+    const all = await Promise.all(
+      this.#hosts.map(async host => {
+        const machine = machines.get(host.address);
+        if (machine === undefined) return [];
+        try {
+          return [await this.#ask({ host, machine, fleet })];
+        } catch (error) {
+          if (!(error instanceof DeployError)) throw error;
+          // A machine that fails here must not hide the results of the others.
+          unreached.set(host.address, error);
+          return [];
+        }
+      }),
+    );
+    const examined = withWhatOthersKnow(all.flat());
+    return { machines: examined.map(one => ({ ...one, found: evaluateAllMachineConditions(one) })), unreached };
+  }
+
+  async #ask(one: Pick<MachineCheckInput, 'host' | 'machine' | 'fleet'>): Promise<Answered> {
+    const { host } = one;
+    const asked = probesForMachineChecks(host, one.fleet);
+    const { connections } = this.#machines;
+    const [{ stdout }, forwards] = await Promise.all([
+      connections.exec(host, probeCommand(asked)),
+      connections.forwards(host),
+    ]);
+    const { machine, reach } = parseProbeAnswer(asked, stdout);
+    const answer = { machine: { ...machine, forwards: forwards === null ? '?' : forwards ? 'yes' : 'no' }, reach };
+    return { ...one, answer, files: this.#options.desired.files.get(host.address) ?? new Map() };
+  }
+
+  /**
+   * Applies these changes in order, as root. A change that has begun finishes even if this program ends.
+   * @returns null on success; otherwise why a change failed, and the later ones are skipped
+   */
+  async make(
+    { host, machine }: Omit<ExaminedMachine, 'found'>,
+    changes: readonly MachineChange[],
+  ): Promise<string | null> {
+    const { connections } = this.#machines;
+    const sudo = host.ssh.sudo || machine.visitor === true ? 'sudo -n ' : '';
+    const limits = { timeoutMs: CHANGE_MS, maxBytes: 2 ** 20 };
+    for (const change of changes) {
+      const { code, stdout, stderr } = await connections
+        .reached(host.address)
+        .exec(`${sudo}${machineFixCommand(change)}`, limits);
+      if (code !== 0 && change.kind !== 'try') return `${stdout}${stderr}`.trim() || `exit code ${code}`;
+    }
+    return null;
+  }
+
+  close(): Promise<void> {
+    return this.#machines.close();
+  }
+}

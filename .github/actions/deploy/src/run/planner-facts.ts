@@ -1,0 +1,169 @@
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { withDeadline } from '../base/async-limits.ts';
+import { DeployError } from '../base/error.ts';
+import { isComputeNode, needsNewContainerDefinition, readOnlyView } from '../planner/world/cluster-view.ts';
+import { pendingDataMoves } from '../planner/world/data-moves.ts';
+import { hasNewAddress } from '../planner/world/moved-machines.ts';
+import { nodeServicesOf } from '../planner/world/placement.ts';
+import { declaredBeSettingNames, findSettingDrift } from '../planner/world/setting-drift.ts';
+import { reachedMachines, unknownWithReason, type World } from '../planner/world/world.ts';
+import { findDowngradeBlockers, findRemovedLocationLabels } from '../remote/repository/earlier-settings.ts';
+import { findHostsAwaitingRemoval } from '../remote/repository/leaving-hosts.ts';
+import { findRemovedHosts } from '../remote/repository/removed-hosts.ts';
+import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '../remote/repository/settings-diff.ts';
+import { execOnce } from '../remote/ssh/connection-pool.ts';
+import type { ClusterMachines } from './cluster-machines.ts';
+import type { RunOptions } from './run-state.ts';
+
+/**
+ * Adds to the observed state the other facts that the planner needs: which settings change, which nodes were removed
+ * from cluster.yaml, and which tables have few replicas. An unreachable machine that is being removed does not stop the
+ * run, because SQL alone can drop its nodes.
+ */
+export async function gatherFactsForPlanner(
+  options: RunOptions,
+  machines: ClusterMachines,
+  seen: World,
+): Promise<{ readonly world: World; readonly notes: readonly string[] }> {
+  const { desired, generated } = options;
+  const { cluster } = desired;
+  const [known, back, old_locations, one_way, thin, low] = await Promise.all([
+    findHostsAwaitingRemoval(generated, cluster, seen),
+    findRemovedHostsRunningAgain(options, seen),
+    findRemovedLocationLabels(generated, cluster, seen),
+    findDowngradeBlockers(generated, cluster, seen, names => machines.live.beSettings(names)),
+    singleReplicas(cluster, machines, seen),
+    lowReplicas(options, machines, seen),
+  ]);
+  const returned = back.filter(({ address }) => known.every(host => host.address !== address));
+  const leaving = [...known, ...returned];
+  const world = await machines.follow(
+    { ...seen, ...diffSettingsAgainstMachines(desired, seen), old_locations, one_way, ...thin, ...low },
+    leaving,
+  );
+  const notes = world.leaving.flatMap(host => {
+    const { address } = host;
+    const answer = world.hosts[address];
+    if (answer?.known !== false || cluster.hosts.some(one => one.address === address)) return [];
+    if (hasNewAddress(cluster.hosts, world, address)) return [];
+    return [
+      `${address} ${OFFLINE_HOST_REMOVAL_MARKER}: ${answer.reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
+    ];
+  });
+  return { world, notes: [...notes, ...returned.map(returnedHostNote)] };
+}
+
+/** Finds the tables with one replica. That queries every table, so it is done only if they could block a data move. */
+async function singleReplicas(
+  desired: ClusterJson,
+  machines: ClusterMachines,
+  seen: World,
+): Promise<Pick<World, 'single_replica_tables'>> {
+  const moves = readOnlyView(desired, seen).backends.some(
+    ({ service, machine }) => pendingDataMoves(service, machine).length > 0,
+  );
+  const thin =
+    moves && !desired.allow_outage && hasLeader(seen) ? await machines.live.lowReplicasByDefinition(seen) : null;
+  return thin?.known === true ? { single_replica_tables: thin.value.one_replica } : {};
+}
+
+/** Finds the tables with few replicas. That queries every table, so it is done only if a BE may have to stop. */
+async function lowReplicas(
+  { desired, request }: RunOptions,
+  machines: ClusterMachines,
+  seen: World,
+): Promise<Pick<World, 'low_replica_tables'>> {
+  const { rows, backends } = readOnlyView(desired.cluster, seen);
+  const stopsAny = request.intent === 'restart' || request.intent === 'reboot';
+  if (!backends.some(node => !isComputeNode(node) && (stopsAny || needsNewContainerDefinition(node)))) return {};
+  return {
+    low_replica_tables:
+      rows === null
+        ? unknownWithReason('no leader answered when the run began')
+        : await machines.live.lowReplicasByPartition(rows),
+  };
+}
+
+const removalCommand = (host: CompiledHost): string =>
+  `\`docker rm -f ${nodeServicesOf(host)
+    .map(({ name }) => name)
+    .join(' ')}\``;
+
+const returnedHostNote = (host: CompiledHost): string =>
+  `${host.address} left the cluster while it was down, and its containers run again. A deploy removes them, as ${removalCommand(host)} there does.`;
+
+export const hasLeader = ({ cluster }: World): boolean => cluster.known && cluster.value.leader !== null;
+
+/**
+ * Whether the leader FE lists more machines to remove than the run knew of at its start. A run that starts without a
+ * leader cannot know them all.
+ */
+export async function hasDiscoveredMoreHostsToRemove(
+  { generated, desired, signal }: RunOptions,
+  world: World | null,
+): Promise<boolean> {
+  if (signal.aborted || world === null || !hasLeader(world)) return false;
+  const leaving = await findHostsAwaitingRemoval(generated, desired.cluster, world);
+  return leaving.some(host => world.leaving.every(({ address }) => address !== host.address));
+}
+
+/** Adds the settings whose running values differ from cluster.yaml. */
+export async function addSettingDriftToState(
+  { desired }: RunOptions,
+  machines: ClusterMachines,
+  world: World,
+): Promise<World> {
+  if (!hasLeader(world)) return world;
+  const texts = desiredAndDeployedFileReaders(desired, world);
+  const running = await machines.live.runningSettings(world, declaredBeSettingNames(desired.cluster, world, texts));
+  return { ...world, setting_drift: findSettingDrift(desired.cluster, world, texts, running) };
+}
+
+/**
+ * The phrase by which an audit record notes that a machine was removed from the cluster while it was unreachable.
+ * observe.sh searches the records for this exact text.
+ */
+const OFFLINE_HOST_REMOVAL_MARKER = 'leaves the cluster unseen';
+
+/** The timeout for contacting a machine that was removed while unreachable. It is short, as most never come back. */
+const LIMIT_MS = 4000;
+const LIST_CONTAINERS = "docker ps -a --no-trunc --format '{{json .}}'";
+
+/**
+ * Finds machines that were removed from the cluster while unreachable, and whose containers run again now that they are
+ * back on. Neither StarRocks nor cluster.yaml knows them any more.
+ */
+async function findRemovedHostsRunningAgain(options: RunOptions, { hosts }: World): Promise<CompiledHost[]> {
+  const unseen = new Set([...reachedMachines(hosts).values()].flatMap(({ left_unseen = [] }) => left_unseen));
+  if (unseen.size === 0) return [];
+  const removed = await findRemovedHosts(options.generated, options.desired.cluster);
+  const found = await Promise.all(
+    removed
+      .filter(({ address }) => unseen.has(address))
+      .map(async host =>
+        (await withDeadline(hasRunningContainers(host, options), { ms: LIMIT_MS, late: timeoutError }).catch(
+          () => false,
+        ))
+          ? [host]
+          : [],
+      ),
+  );
+  return found.flat();
+}
+
+async function hasRunningContainers(
+  { address, ssh }: CompiledHost,
+  { desired, connection }: RunOptions,
+): Promise<boolean> {
+  const { stdout } = await execOnce({ ...ssh, address }, `${ssh.sudo ? 'sudo -n ' : ''}${LIST_CONTAINERS}`, {
+    ...connection,
+    limitSeconds: LIMIT_MS / 1000,
+    timeoutMs: LIMIT_MS,
+    maxBytes: 2 ** 20,
+  });
+  const label = `starrocks-ha.cluster=${desired.cluster.cluster}`;
+  return stdout.split('\n').some(line => line.includes(label) && /"State":"(running|restarting)"/.test(line));
+}
+
+const timeoutError = (): DeployError =>
+  new DeployError({ code: 'E_SSH_TIMEOUT', message: 'It does not answer.', hint: '' });

@@ -1,0 +1,218 @@
+import { hostNameDerivedFromIp } from '../contract/address.ts';
+import { COMPILER_MANAGED_CONF_PATHS } from '../rules/conf.ts';
+import { SECURITY_MANAGER_OPTION, USER_CONF_SECTION_HEADING, UTF_8_OPTION } from './conf.ts';
+import { sha256 } from './sha256.ts';
+
+/*
+ * Keeps the service digests of release 0.2.0 of this program valid. That release hashed whole files, including comments
+ * and line order. So a file's settings are always rearranged into the layout of 0.2.0 before hashing, and that layout
+ * must never change. New settings need not be added to it, because kept-digests.ts keeps the digests of running nodes.
+ */
+
+/**
+ * Matches only the compiler's own security manager option, by the policy option that follows it. The same option from a
+ * user comes later in the line, and still counts for the digest.
+ */
+const OWN_SECURITY_OPTIONS = `${SECURITY_MANAGER_OPTION} -Djava.security.policy=\${STARROCKS_HOME}`;
+
+/**
+ * Conf lines that this program has written only since after release 0.2.0. They are left out of the hash, because
+ * releases before 0.3.0 kept no digests.txt, so their nodes would otherwise get a new digest and restart.
+ */
+export const CONF_LINES_ADDED_AFTER_V020: ReadonlySet<string> = new Set([
+  'tablet_sched_checker_interval_seconds = 3',
+  'graceful_exit_wait_for_frontend_heartbeat = true',
+  'loop_count_wait_fragments_finish = 10',
+]);
+
+/** Scripts that have changed since release 0.2.0, each with the digest that it had then. */
+const CHANGED_SCRIPTS: Readonly<Record<string, string>> = {
+  'run/bin/be-entrypoint.sh': '86ca60b724d4313b6771173e8c9fb67eaacaec6128c4ee2e57ca532da375f64b',
+};
+
+/** Maps the SHA-256 of a file without its comments to the SHA-256 that the whole file had in release 0.2.0. */
+const WHOLE_TEXTS: Readonly<Record<string, string>> = {
+  // fe-entrypoint
+  '832044f2574ae0e03446cea5415122f52fae2f9a7d9edeb15b873f4a126ed49c':
+    '5ff0559077e1ebc62d95341678f3e9d71664792717c73dbdce6123fe693e8e76',
+  // be-health-check
+  '21375db70bd6d9feb91ad7716e8c89190a2752ca295684df45f63ab95b9c763f':
+    '90d69bac08a85c3570045dc0c9d54a6ed88f1b218932654bdc0ebc8f73e54c63',
+  // with-names
+  ec4d9514da2a282fff9f83def969f64252e6ccc1ca3e390b619679cb8a382a5d:
+    'da808435d9af0e9d7f768a03cb108924f2e187a3c5c546f554971056f7d7f4b0',
+  // with-secrets
+  '6a303b65cbeb5736b161221150aaa0b183706ccfe895d535cb7e456c7eb50e53':
+    'c72285dd5ccc5d5baeb3f7915604e7326493af271c64ecb434a017e883eb6469',
+  // grafana dashboards/starrocks.yml
+  '19d67c30e2b7dfa7075d5eac9f1d620697d19b23913f4a271534732da2329e07':
+    '457628ef1b769ddcaece1dfcc807ee109b562f8e002739da187b8d1e60156529',
+  // alertmanager.yml
+  a664b359b648d967ac45a136388deb2747782bf21e8dd5e0f582054a511cb895:
+    'ca543f6f6aa48877a5fcb4e8379e413ad7af46c622c16f9d8a2cb846c716410b',
+};
+
+/**
+ * Like `WHOLE_TEXTS`, for the proxy scripts of 0.3.0. Restarting a proxy drops client connections, so later fixes to
+ * these scripts wait for its next restart.
+ */
+const PROXY_TEXTS: Readonly<Record<string, string>> = {
+  // haproxy.sh
+  '9e1d240c269341f1e33f548d531b88f87712ae9554a007a9b67360cd046305f4':
+    '9faf6a7c5af3e1a7e1d55bc15e08160e260829bf577e12d839e258666f94d8b4',
+  // keepalived.sh
+  '6af38a4b304f608351672018b71633dde51e73b1059663a83bb910bae95ab1c0':
+    'c1e546fcfa75e77281fa5288e8f6ecd1b4b641963b3799654919dbd21165ea43',
+};
+
+const COMPILED = '# Compiled from cluster.yaml: change that file and run `npm run compile`.';
+const CONF = [COMPILED, '# ${NAME} is filled by StarRocks from the env file of this host.', ''];
+
+/**
+ * Returns the layout that release 0.2.0 gave a conf or env file: its comments, blank lines and keys, in order. Returns
+ * null for other files.
+ */
+function layoutOf020(path: string, text: string): readonly string[] | null {
+  if (path === 'conf/fe/fe.conf') {
+    return [
+      ...CONF,
+      'LOG_DIR JAVA_OPTS',
+      '',
+      'run_mode priority_networks http_port rpc_port query_port edit_log_port meta_dir default_replication_num',
+      '# A drained BE keeps its row until its container is gone: the deploy drops it then.',
+      'drop_backend_after_decommission',
+      '',
+      'sys_log_level',
+      "# The container's log shows fe.log already. With true, every statement of every user would go there too.",
+      'sys_log_to_console sys_log_enable_compress audit_log_enable_compress log_roll_size_mb profile_log_roll_size_mb',
+      'sys_log_roll_num sys_log_delete_age audit_log_roll_num audit_log_delete_age dump_log_roll_num dump_log_delete_age',
+      'internal_log_roll_num internal_log_delete_age big_query_log_roll_num big_query_log_delete_age',
+    ];
+  }
+  if (/^conf\/[^/]+\/(be|cn)\.conf$/.test(path)) {
+    return [
+      ...CONF,
+      'JAVA_OPTS_FOR_JDK_9_AND_LATER JAVA_OPTS',
+      '',
+      'priority_networks be_port be_http_port heartbeat_service_port brpc_port starlet_port storage_root_path mem_limit',
+      text.includes('}/spill/data\n')
+        ? '# In the folder that `folders.be_spill` names.'
+        : "# On the disk of the first storage folder: StarRocks' own place for it is inside the container.",
+      'spill_local_storage_dir',
+      '',
+      'sys_log_level sys_log_roll_mode sys_log_roll_num',
+    ];
+  }
+  if (path === 'starrocks-fe.env') {
+    return [
+      'HOST_IP HTTP_PORT RPC_PORT FE_QUERY_PORT EDIT_LOG_PORT DEFAULT_REPLICATION_NUM CLUSTER FE_ROLE FE_HEAP_MIB',
+    ];
+  }
+  if (!/^[^/]+\.env$/.test(path)) return null;
+  return [
+    'HOST_IP BE_INDEX BE_PORT BE_HTTP_PORT HEARTBEAT_PORT BRPC_PORT STARLET_PORT CLUSTER BE_MEM_LIMIT',
+    'BE_STORAGE_ROOT_PATH BE_STORAGE_PATHS',
+  ];
+}
+
+export const linesWithoutCommentsOrBlanks = (text: string): string[] =>
+  text.split('\n').filter(line => !/^\s*(#|$)/.test(line));
+
+/**
+ * Rearranges an env or conf file into the layout that release 0.2.0 of this program wrote, so that it hashes as it did
+ * then. Keys that 0.2.0 did not have go at the end.
+ */
+export function toV020FileLayout(path: string, text: string): string {
+  const form = layoutOf020(path, text);
+  if (form === null) return text;
+  // Remove only the first match, which is the compiler's own option. A user's copy of it comes later.
+  const old = path === 'conf/fe/fe.conf' ? text.replace(UTF_8_OPTION, '') : text;
+  const [ours = '', own = ''] = old.split(`\n${USER_CONF_SECTION_HEADING}\n`);
+  const settings = new Map(
+    linesWithoutCommentsOrBlanks(ours)
+      .filter(line => !CONF_LINES_ADDED_AFTER_V020.has(line))
+      .map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, line]),
+  );
+  const take = (key: string): string[] => {
+    const line = settings.get(key);
+    settings.delete(key);
+    return line === undefined ? [] : [line];
+  };
+  const known = form.flatMap(entry => (/^(#|$)/.test(entry) ? [entry] : entry.split(' ').flatMap(take)));
+  const added = own === '' ? [] : ['', '# From cluster.yaml:', ...linesWithoutCommentsOrBlanks(own).sort()];
+  return [...known, ...settings.values(), ...added, ''].join('\n');
+}
+
+/** Returns the hash of a mounted file, which becomes part of the digest of each service that mounts the file. */
+export function mountedFileDigest(path: string, text: string): string {
+  const code = linesWithoutCommentsOrBlanks(text).join('\n');
+  const same = CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
+  if (same !== undefined) return same;
+  if (path.startsWith('run/')) return sha256(code);
+  if (path.startsWith('conf/grafana/datasources/')) return sha256(`${COMPILED}\n${code}\n`);
+  return sha256(
+    toV020FileLayout(
+      path,
+      text.replace(OWN_SECURITY_OPTIONS, OWN_SECURITY_OPTIONS.slice(SECURITY_MANAGER_OPTION.length)),
+    ),
+  );
+}
+
+/*
+ * Reconstructs the files that release 0.1.0 of this program wrote. The first compile after `migrate` can then recognise
+ * the digests of containers that 0.1.0 started, and does not restart them. Delete this module once the current files
+ * can no longer be converted back: nodes that still have such a digest then restart once.
+ */
+
+const SCRIPTS: Readonly<Record<string, string>> = {
+  'run/bin/be-entrypoint.sh': '397783e1a986b7c3d5cece0a74c72f11e1a149fac67e9da0b64d5b60d961cc89',
+  'run/bin/be-health-check.sh': 'c5ec45465b24fd74a48596ecc36bfeb96febb0c172bbc2dc4c9c0da2813d3b3f',
+  'run/bin/fe-entrypoint.sh': '5ebd3637539d29abdfc237481bb1c822bfa5d78438cfece0e35b71a6df08306b',
+};
+
+const LINES_ADDED_SINCE =
+  /^(# The container's log .*|# On the disk .*|(sys_log_to_console|(sys|audit)_log_enable_compress|profile_log_roll_size_mb|spill_local_storage_dir) = .*)\n/gm;
+const OPENED = /^JAVA_OPTS\w* = "(--add-opens=java\.base\/[\w.]+=ALL-UNNAMED ?){3}"$/m;
+const JAVA =
+  'JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true -Xmx1536m -XX:+UseG1GC -Djava.security.policy=${STARROCKS_HOME}/conf/udf_security.policy"';
+const NIO = 'mysql_service_nio_enabled = ';
+
+/** Sets of lines that 0.1.0 may have copied from cluster.yaml to a conf file, and that this release leaves out. */
+export const CONF_LINES_ONLY_IN_V010: readonly (readonly string[])[] = [
+  [],
+  ['spill_local_storage_dir'],
+  ['plugin_dir'],
+  ['profile_log_dir'],
+  ['plugin_dir', 'profile_log_dir'],
+].map(names => names.map(name => `${name} = ${COMPILER_MANAGED_CONF_PATHS[name]}`));
+
+/**
+ * Returns the hash that release 0.1.0 of this program would have computed for a mounted file.
+ * @param leftOut lines that 0.1.0 also wrote into conf files
+ */
+export function fileDigestAsInV010(path: string, text: string, leftOut: readonly string[]): string {
+  const script = SCRIPTS[path];
+  if (script !== undefined) return script;
+  const [ours = '', ...own] = toV020FileLayout(path, text.replace(SECURITY_MANAGER_OPTION, '')).split(
+    `\n${USER_CONF_SECTION_HEADING}\n`,
+  );
+  const nio = own.some(lines => lines.includes(NIO)) ? '' : `${NIO}true\n`;
+  const written = ours
+    .replace(LINES_ADDED_SINCE, '')
+    .replace(OPENED, () => JAVA)
+    .replace(/^default_replication_num = .*\n/m, line => `${line}${nio}`);
+  if (leftOut.length === 0 || !path.endsWith('.conf'))
+    return sha256([written, ...own].join(`\n${USER_CONF_SECTION_HEADING}\n`));
+  const lines = [...own.flatMap(lines => lines.split('\n').filter(line => line !== '')), ...leftOut].sort();
+  return sha256(`${written}\n${USER_CONF_SECTION_HEADING}\n${lines.join('\n')}\n`);
+}
+
+/**
+ * Turns a Compose service into the one that release 0.1.0 of this program would have written.
+ * @param rendered JSON of the service, with all values
+ */
+export const composeServiceAsInV010 = (rendered: string, address: string): string =>
+  rendered
+    .replace(/"[^"]*\/data\/fe\/plugins:[^"]*",/, '')
+    .replace('"--noproxy","*",', '')
+    .replace(',"logging":', `,"extra_hosts":["${hostNameDerivedFromIp(address)}:${address}"],"logging":`);

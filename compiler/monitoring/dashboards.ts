@@ -1,0 +1,328 @@
+import { backupOverdueSeconds } from '../contract/cluster-json.ts';
+import type { Cluster } from '../model/cluster.ts';
+import { BACKUP_TIME_METRICS, RULES_LOADED_METRIC } from './alerts.ts';
+import {
+  dashboardUids,
+  labelTablePanel,
+  renderDashboard,
+  statPanel,
+  timeSeriesPanel,
+  upDownTimelinePanel,
+} from './grafana.ts';
+import { seriesSelector } from './prometheus.ts';
+
+/** Returns monitoring/overview.json, the dashboard that says whether the cluster is well, and if not, what is wrong. */
+export function overviewDashboard({ name, backup }: Cluster): string {
+  const of = (metric: string, labels: Readonly<Record<string, string>> = {}): string =>
+    seriesSelector(metric, { cluster: name, ...labels });
+  const down = (labels: Readonly<Record<string, string>>): string =>
+    `count by (cluster) (${of('up', labels)} == 0) or 0 * count by (cluster) (${of('up', labels)})`;
+  const leader = of('node_info', { type: 'is_master' });
+  const firing = (labels: Readonly<Record<string, string>> = {}): string =>
+    of('ALERTS', { alertstate: 'firing', ...labels });
+  // The table of alerts takes the host from the label `backend`, because an alert about a BE that is being removed has
+  // no label `host`. This pattern strips the port, and the brackets of an IPv6 address. The table also groups the
+  // alerts, because a disk alert fires once for each disk.
+  const hostOfBackend = String.raw`\\[?([^\\]]+)\\]?:[0-9]+`;
+  const repairs = `sum by (cluster) (${of('starrocks_fe_scheduled_pending_tablet_num', { type: 'REPAIR' })} + ${of('starrocks_fe_scheduled_running_tablet_num', { type: 'REPAIR' })})`;
+  const wrong = `count by (cluster, severity, alertname, host, service) (label_replace(${firing()}, "host", "$1", "backend", "${hostOfBackend}"))`;
+  // Show only ten nodes: after a rollout over a large cluster, the names of all would overlap.
+  const wereDown = `bottomk(10, avg_over_time(${of('up')}[$__range] @ end()) < 1)`;
+  const diskUsed = `max by (host, service) (1 - ${of('starrocks_be_disks_avail_capacity')} / ${of('starrocks_be_disks_total_capacity')})`;
+  const uids = dashboardUids(name);
+  return renderDashboard({
+    uid: uids.overview,
+    title: `StarRocks ${name}: is it well?`,
+
+    link: { title: 'Nodes', uid: uids.nodes },
+    rows: [
+      {
+        height: 5,
+        panels: [
+          statPanel({
+            title: 'Is it well?',
+            description:
+              'No: somebody must act now. Nearly: there are only warnings, to look at today. Unknown: Prometheus has no targets, or has not loaded alerts.yml.',
+            query: {
+              expr: `max by (cluster) (2 * ${firing({ severity: 'critical' })} or ${firing()}) or 0 * ${of(RULES_LOADED_METRIC)}`,
+            },
+            words: {
+              0: { text: 'Yes', color: 'green' },
+              1: { text: 'Nearly', color: 'yellow' },
+              2: { text: 'No', color: 'red' },
+            },
+          }),
+          statPanel({
+            title: 'Leader',
+            description: 'The FE that leads the cluster.',
+            query: {
+              expr: `${leader} or on () label_replace(vector(0), "host", "none seen", "", "")`,
+              legend: '{{host}}',
+            },
+            show: 'name',
+            words: { 0: { text: 'none seen', color: 'red' } },
+          }),
+          statPanel({
+            title: 'FEs down',
+            description: 'FEs that do not answer Prometheus.',
+            query: { expr: down({ service: 'starrocks-fe' }) },
+            steps: { red: 1 },
+          }),
+          statPanel({
+            title: 'BEs down',
+            description: 'BEs that do not answer Prometheus.',
+            query: { expr: down({ role: 'be' }) },
+            steps: { red: 1 },
+          }),
+          statPanel({
+            title: 'Fullest disk',
+            description: 'StarRocks loads nothing more into a disk that is 95 % full.',
+            query: { expr: `max(${diskUsed})` },
+            steps: { yellow: 0.9, red: 0.95 },
+            unit: 'percentunit',
+          }),
+          statPanel({
+            title: 'Tablet repairs',
+            description:
+              "Repairs that the leader has queued or runs, from release 3.5.6 on. It queues none that no BE can take: SHOW PROC '/statistic' counts all unhealthy tablets.",
+            query: {
+              // Show no value without a leader, which alone reports repairs. Also hide a 0 while a BE is down, because
+              // it would look healthy.
+              expr: `(${repairs} > 0 or ${repairs} unless on (cluster) ${of('up', { role: 'be' })} == 0) and on (cluster) ${leader}`,
+            },
+            steps: { yellow: 1 },
+            none: { text: 'not reported', color: 'gray' },
+          }),
+          ...(backup === null
+            ? []
+            : [
+                statPanel({
+                  title: 'Last backup',
+                  description: `How old it is. cluster.yaml wants one every ${backup.every}.`,
+                  query: { expr: `time() - ${of(BACKUP_TIME_METRICS.last)}` },
+                  steps: { yellow: backupOverdueSeconds(backup.every) },
+                  unit: 's',
+                  none: { text: 'none seen', color: 'yellow' },
+                }),
+              ]),
+        ],
+      },
+      {
+        height: 8,
+        panels: [
+          labelTablePanel({
+            title: 'What is wrong',
+            description: 'Alerts that fire now. What to do next is in the description of each alert, in Prometheus.',
+            query: { expr: wrong },
+            columns: {
+              severity: { title: 'Severity', width: 80, colors: { critical: 'red', warning: 'yellow' } },
+              alertname: { title: 'Alert' },
+              host: { title: 'Host', width: 130 },
+              service: { title: 'Service', width: 110 },
+            },
+            sortedBy: 'Severity',
+            none: 'No alert fires.',
+          }),
+          upDownTimelinePanel({
+            title: 'Nodes that were down',
+            description:
+              'The ten FEs and BEs that did not answer Prometheus for the longest time. Those that always answered are left out.',
+            query: {
+              expr: `${of('up')} and ${wereDown} or label_replace(min by (cluster) (${of('up')}) unless on (cluster) ${wereDown}, "host", "none", "", "")`,
+              legend: '{{host}} {{service}}',
+            },
+          }),
+        ],
+      },
+      {
+        height: 8,
+        panels: [
+          timeSeriesPanel({
+            title: 'Queries',
+            description: 'Queries per second on each FE.',
+            queries: [{ expr: `rate(${of('starrocks_fe_query_total')}[$__rate_interval])`, legend: '{{host}}' }],
+            unit: 'reqps',
+          }),
+          timeSeriesPanel({
+            title: 'Failed queries',
+            description: 'Queries per second that ended with an error.',
+            queries: [{ expr: `rate(${of('starrocks_fe_query_err')}[$__rate_interval])`, legend: '{{host}}' }],
+            unit: 'reqps',
+          }),
+          timeSeriesPanel({
+            title: 'Slow queries',
+            description: 'One query in a hundred takes longer than this.',
+            queries: [{ expr: of('starrocks_fe_query_latency_ms', { quantile: '0.99' }), legend: '{{host}}' }],
+            unit: 'ms',
+          }),
+        ],
+      },
+      {
+        height: 8,
+        panels: [
+          timeSeriesPanel({
+            title: 'Loads',
+            description: 'Transactions per second that became visible, and that failed.',
+            queries: [
+              { expr: `sum(rate(${of('starrocks_fe_txn_success')}[$__rate_interval]))`, legend: 'loaded' },
+              { expr: `sum(rate(${of('starrocks_fe_txn_failed')}[$__rate_interval]))`, legend: 'failed' },
+            ],
+            unit: 'ops',
+            colors: { loaded: 'green', failed: 'red' },
+          }),
+          timeSeriesPanel({
+            title: 'Fullest disks',
+            description: 'The fullest disk of each BE, for the five fullest BEs. The data cache may take up to 90 %.',
+            queries: [
+              {
+                expr: `${diskUsed} and topk(5, last_over_time(${diskUsed}[$__range:1m] @ end()))`,
+                legend: '{{host}} {{service}}',
+              },
+            ],
+            unit: 'percentunit',
+            max: 1,
+          }),
+          timeSeriesPanel({
+            title: 'Routine loads',
+            description: 'A paused routine load loads nothing until somebody resumes it.',
+            queries: [
+              {
+                expr: `max by (state) (${seriesSelector('starrocks_fe_routine_load_jobs', { cluster: name }, ['state!~"STOPPED|CANCELLED"'])})`,
+                legend: '{{state}}',
+              },
+            ],
+            unit: 'none',
+            colors: { RUNNING: 'green', NEED_SCHEDULE: 'blue', UNSTABLE: 'yellow', PAUSED: 'red' },
+          }),
+        ],
+      },
+    ],
+  });
+}
+
+/** Matches the `backend` label of the chosen hosts. An IPv6 address has brackets there. */
+const OF_CHOSEN_HOSTS = String.raw`backend=~"\\[?($host)\\]?:.+"`;
+
+/** Returns monitoring/nodes.json, the dashboard that shows what each FE and BE is busy with. */
+export function nodesDashboard({ name }: Cluster): string {
+  // Grafana fills in the chosen hosts as a regular expression.
+  const of = (metric: string, labels: Readonly<Record<string, string>> = {}): string =>
+    seriesSelector(metric, { cluster: name, ...labels }, ['host=~"$host"']);
+  const all = (metric: string): string => seriesSelector(metric, { cluster: name });
+  const be = '{{host}} {{service}}';
+  const perSecond = (selector: string): string => `rate(${selector}[$__rate_interval])`;
+  const uids = dashboardUids(name);
+  return renderDashboard({
+    uid: uids.nodes,
+    title: `StarRocks ${name}: nodes`,
+
+    link: { title: 'Is it well?', uid: uids.overview },
+    choice: { name: 'host', label: 'Host', values: `label_values(${all('up')}, host)` },
+    rows: [
+      {
+        height: 8,
+        panels: [
+          timeSeriesPanel({
+            title: 'FE: heap',
+            description: 'Used part of the JVM heap. Near 100 %, raise resources.fe_heap in cluster.yaml.',
+            queries: [
+              {
+                expr: `${of('jvm_heap_size_bytes', { service: 'starrocks-fe', type: 'used' })} / ignoring (type) ${of('jvm_heap_size_bytes', { service: 'starrocks-fe', type: 'max' })}`,
+                legend: '{{host}}',
+              },
+            ],
+            unit: 'percentunit',
+            max: 1,
+          }),
+          timeSeriesPanel({
+            title: 'FE: connections',
+            description: 'Clients that are connected to each FE.',
+            queries: [{ expr: of('starrocks_fe_connection_total'), legend: '{{host}}' }],
+            unit: 'none',
+          }),
+          timeSeriesPanel({
+            title: 'FE: metadata behind the leader',
+            description: 'Journal entries that the FE has not received yet.',
+            queries: [
+              {
+                expr: `max by (cluster) (${all('starrocks_fe_max_journal_id')}) - on (cluster) group_right ${of('starrocks_fe_max_journal_id')}`,
+                legend: '{{host}}',
+              },
+            ],
+            unit: 'none',
+          }),
+        ],
+      },
+      {
+        height: 8,
+        panels: [
+          timeSeriesPanel({
+            title: 'BE: CPU of the machine',
+            description: 'Busy part of all cores.',
+            queries: [
+              {
+                expr: `1 - sum by (host, service) (${perSecond(of('starrocks_be_cpu', { mode: 'idle' }))}) / sum by (host, service) (${perSecond(of('starrocks_be_cpu'))})`,
+                legend: be,
+              },
+            ],
+            legend: 'ranking',
+            unit: 'percentunit',
+            max: 1,
+          }),
+          timeSeriesPanel({
+            title: 'BE: memory',
+            description: 'Memory of the BE, as it counts it against its mem_limit.',
+            queries: [{ expr: of('starrocks_be_process_mem_bytes'), legend: be }],
+            legend: 'ranking',
+            unit: 'bytes',
+          }),
+        ],
+      },
+      {
+        height: 8,
+        panels: [
+          timeSeriesPanel({
+            title: 'BE: busiest disk',
+            description: 'Part of the time in which the busiest disk of the machine was busy.',
+            queries: [{ expr: of('starrocks_be_max_disk_io_util_percent'), legend: be }],
+            legend: 'ranking',
+            unit: 'percent',
+            max: 100,
+          }),
+          timeSeriesPanel({
+            title: 'BE: data read by queries',
+            description: 'Bytes per second.',
+            queries: [{ expr: perSecond(of('starrocks_be_query_scan_bytes')), legend: be }],
+            legend: 'ranking',
+            unit: 'Bps',
+          }),
+        ],
+      },
+      {
+        height: 8,
+        panels: [
+          timeSeriesPanel({
+            title: 'BE: data loaded',
+            description: 'Bytes per second.',
+            queries: [{ expr: perSecond(of('starrocks_be_load_bytes')), legend: be }],
+            legend: 'ranking',
+            unit: 'Bps',
+          }),
+          timeSeriesPanel({
+            title: 'BE: tablets',
+            description: 'The number falls while a BE drains. Each BE has its heartbeat_service_port here.',
+            queries: [
+              {
+                // Show the counts only while the cluster has a leader: without one, every FE reports 0 tablets.
+                expr: `max by (cluster, backend) (${seriesSelector('starrocks_fe_tablet_num', { cluster: name }, [OF_CHOSEN_HOSTS])}) and on (cluster) ${seriesSelector('node_info', { cluster: name, type: 'is_master' })}`,
+                legend: '{{backend}}',
+              },
+            ],
+            legend: 'ranking',
+            unit: 'none',
+          }),
+        ],
+      },
+    ],
+  });
+}

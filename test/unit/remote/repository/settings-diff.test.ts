@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
+import { Compiled } from '../../planner/world/compiled.ts';
+
+const of = (more: string) => new Compiled(`defaults: { ${more} }\n`);
+
+it('names what differs between the files of the machines and those of this deploy', () => {
+  const [before, after] = [of('fe_conf: { qe_max_connection: 4096 }'), of('fe_conf: { qe_max_connection: 4097 }')];
+  const { changed_settings } = diffSettingsAgainstMachines(after.desired, after.runningAs(before));
+  expect(changed_settings).toEqual({
+    '192.168.1.10/conf/fe/fe.conf': 'qe_max_connection 4096 → 4097',
+    '192.168.1.11/conf/fe/fe.conf': 'qe_max_connection 4096 → 4097',
+    '192.168.1.12/conf/fe/fe.conf': 'qe_max_connection 4096 → 4097',
+  });
+  expect(diffSettingsAgainstMachines(after.desired, after.runningAs(after)).changed_settings).toEqual({});
+});
