@@ -23,7 +23,7 @@ interface FormatOptions {
 /**
  * Rewrites each value of the cluster file in its canonical spelling.
  * @returns the exit code: 0 on success, or 2 if `--check` finds something to rewrite
- * @throws CompilerRefusal (exit code 1) if the formatted file would not compile, or would mean something else
+ * @throws CompilerUserError (exit code 1) if the formatted file would not compile, or would mean something else
  */
 function runFormat({ cluster, check }: FormatOptions): number {
   const bytes = readClusterFile(cluster);

@@ -94,7 +94,7 @@ function refusalOf({ draft }: ImportFailure, sentences: readonly string[]): Comp
 
 /**
  * Protects an existing cluster file from an import.
- * @throws CompilerRefusal if the file exists and may not be overwritten
+ * @throws CompilerUserError if the file exists and may not be overwritten
  */
 export function refuseToOverwriteClusterFile({ out, force }: ImportTarget): void {
   if (out !== '-' && force !== true && existsSync(out))

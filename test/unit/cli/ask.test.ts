@@ -23,7 +23,7 @@ describe('a question in a terminal where nobody is', () => {
     expect(terminal.said).toBe(
       'Do this? [y/N] \nNobody answered within 5 minutes. Give --yes where nobody can answer.\n',
     );
-    expect(await module.askHidden('Passphrase: ', 'SSH_PASSPHRASE')).toBeNull();
+    expect(await module.promptForSecret('Passphrase: ', 'SSH_PASSPHRASE')).toBeNull();
   });
 
   it('is a no when the input has ended', async () => {
@@ -34,7 +34,7 @@ describe('a question in a terminal where nobody is', () => {
 
   it('for a secret ends too when the input has ended, which a terminal shows as NUL', async () => {
     terminal.keyboard.write('\0');
-    expect(await module.askHidden('Passphrase: ', 'SSH_PASSPHRASE')).toBeNull();
+    expect(await module.promptForSecret('Passphrase: ', 'SSH_PASSPHRASE')).toBeNull();
     expect(terminal.said).toMatchSnapshot();
   });
 });
@@ -56,12 +56,12 @@ it.each([
   ['1', false],
 ])('with CI=%s, the job of a CI system is a script and not asked: %s', (value, asked) => {
   vi.stubEnv('CI', value);
-  expect(module.canAsk()).toBe(asked);
+  expect(module.canPromptUser()).toBe(asked);
 });
 
 it('hides what is drawn again and again while it waits', async () => {
   const seen: string[] = [];
-  module.hideDuringQuestions(() => {
+  module.setProgressHiderForPrompts(() => {
     seen.push(`hidden after ${JSON.stringify(terminal.said)}`);
     return () => seen.push(`shown after ${JSON.stringify(terminal.said)}`);
   });

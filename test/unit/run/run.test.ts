@@ -32,7 +32,7 @@ vi.doMock(import('#deploy/planner/plan/next.ts'), async original => {
 /** As git names them once a leader shows their rows. */
 let inHistory: CompiledHost[] = [];
 vi.doMock(import('#deploy/remote/repository/leaving-hosts.ts'), () => ({
-  findLeavingHosts: async (_: string, __: ClusterJson, world: World) => (world.cluster.known ? inHistory : []),
+  findHostsAwaitingRemoval: async (_: string, __: ClusterJson, world: World) => (world.cluster.known ? inHistory : []),
 }));
 const { ClusterMachines } = await import('#deploy/run/cluster-machines.ts');
 const { executeRun } = await import('#deploy/run/run.ts');

@@ -147,7 +147,7 @@ if cd "$dir" 2>/dev/null; then
     }
     $1 == "|--" { at = $2 }
     (at == wanted && $3 == "LOCAL") || (front != "" && $1 == front back) { print "holds"; exit }' /proc/net/fib_trie)"
-  # Notes of earlier runs, which came-back.ts reads once, before a session begins.
+  # Notes of earlier runs, which planner-facts.ts reads once, before a session begins.
   if [ -z "$inside" ]; then
     text=$(grep -hoE '[^" ]+ leaves the cluster unseen' state/history/*.json 2>/dev/null) && fact left "$text"
   fi
