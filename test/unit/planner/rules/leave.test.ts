@@ -223,6 +223,19 @@ describe('a BE that leaves', () => {
     expect(makePlan(three, world, everything).waves[0]?.steps.map(step => step.host)).toEqual(['10.0.0.4', '10.0.0.5']);
   });
 
+  it('is not drained while somebody has begun more drains than a run would', () => {
+    const eight = cluster([{}, {}, {}, ...Array.from({ length: 5 }, () => ({ fe: null }))]);
+    const world = ['10.0.0.4', '10.0.0.5', '10.0.0.6'].reduce(
+      (before, host) => withBackends(before, host, { system_decommissioned: true, tablet_num: 100 }),
+      becomes(three, eight),
+    );
+    expect(makePlan(three, world, everything).waves[0]?.steps.map(step => step.action)).toEqual([
+      'remove',
+      'remove',
+      'remove',
+    ]);
+  });
+
   it('of a host that stays goes alone', () => {
     const two = cluster([{ be: 2 }, {}, {}]);
     expect(story(three, becomes(three, two))).toEqual([

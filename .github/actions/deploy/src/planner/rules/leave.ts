@@ -195,7 +195,7 @@ function drain(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null
   const leaving = nodes.filter(registered);
   const draining = v.leavingBackends.filter(node => node.row?.system_decommissioned === true);
   const due = leaving.filter(node => !draining.includes(node));
-  const together = due.slice(0, DRAINS_AT_ONCE - draining.length);
+  const together = due.slice(0, Math.max(0, DRAINS_AT_ONCE - draining.length));
   const [first] = together;
   if (first === undefined) return null;
   const kept = due.flatMap(node => tableReplicasProblem(v, node) ?? []);
