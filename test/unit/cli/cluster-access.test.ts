@@ -1,6 +1,12 @@
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
-import { parseFeAddress } from '#deploy/cli/cluster-access.ts';
+import { openSshPoolWithUserKeys, parseFeAddress } from '#deploy/cli/cluster-access.ts';
+import { Project } from '../../e2e/project.ts';
+import { keyPair } from '../../sandbox/key-pair.ts';
 
 test.each([
   ['10.0.0.11', '10.0.0.11', 9030],
@@ -18,3 +24,22 @@ test.each(['', 'mysql://10.0.0.11', '10.0.0.11:99999', '10.0.0.11:0', 'root@10.0
     expect(() => parseFeAddress(given)).toThrow(DeployError);
   },
 );
+
+test('a login from the terminal waits as long as timeouts.ssh says', async () => {
+  const silent = createServer(socket => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
+  await once(silent, 'listening');
+  const project = new Project('');
+  onTestFinished(() => {
+    silent.close();
+    project.remove();
+  });
+  project.compile(
+    'cluster: analytics\nstarrocks: { version: 4.1.8 }\nmaster_host: 192.0.2.1\nhosts: [192.0.2.1, 192.0.2.2, 192.0.2.3]\ntimeouts: { ssh: 1 }\n',
+  );
+  const identity = join(project.folder, 'key');
+  writeFileSync(identity, keyPair().private, { mode: 0o600 });
+  const pool = await openSshPoolWithUserKeys({ generated: project.generated, knownHosts: 'none', identity });
+  const { port } = silent.address() as AddressInfo;
+  const target = { address: '127.0.0.1', host: '127.0.0.1', port, user: 'root', sudo: false, bastion: null };
+  await expect(pool.connect({ ...target, host_key: keyPair().public })).rejects.toThrow('within 1 s');
+});

@@ -42,8 +42,8 @@ export interface TargetMachine {
 
 export const parseHostsOption = (options: { readonly hosts?: string }): string[] => splitList(options.hosts ?? '');
 
-/** The SSH login timeout in seconds, for callers that take none from cluster.yaml. */
-const LOGIN_S = 10;
+/** The SSH login timeout with `--address`, where no cluster.yaml sets one. */
+const LOGIN_SECONDS = 10;
 
 /**
  * Returns the machines that a command is to run on. They come from cluster.yaml, or with `--address` from the member
@@ -74,13 +74,16 @@ export async function findTargetMachines(options: ClusterAccessOptions): Promise
 }
 
 /** Returns a pool of SSH connections with the keys of the person at the terminal. */
-export async function openSshPoolWithUserKeys(options: KeyOptions, limitSeconds = LOGIN_S): Promise<ConnectionPool> {
+export async function openSshPoolWithUserKeys(
+  options: KeyOptions & Pick<ClusterAccessOptions, 'generated'>,
+): Promise<ConnectionPool> {
+  const declared = options.address === undefined ? await readDesiredState(options.generated) : null;
   return new ConnectionPool({
     credentials: await loadUserSshKeys(options.identity),
     knownHosts: await trustedHostKeys(options),
     counters: newSshCounters(),
     signal: new AbortController().signal,
-    limitSeconds,
+    limitSeconds: declared?.cluster.timeouts.ssh ?? LOGIN_SECONDS,
   });
 }
 
