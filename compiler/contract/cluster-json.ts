@@ -120,7 +120,10 @@ export interface AuxiliaryService {
   readonly port: number;
   /** HAProxy's second port, for HTTP clients; absent for the other tools. */
   readonly http_port?: number;
-  /** Absolute path of the tool's data folder on the machine. `AUXILIARY_SERVICE_DATA_FOLDERS` has the path in the container. */
+  /**
+   * Absolute path of the tool's data folder on the machine. `AUXILIARY_SERVICE_DATA_FOLDERS` has the path in the
+   * container.
+   */
   readonly data: string;
 }
 

@@ -52,7 +52,10 @@ export interface ConvergeOptions {
   /** The steps that the user has approved; null allows every step that is necessary. */
   readonly approved: Approval | null;
   readonly onProgress: ProgressCallback;
-  /** After an abort, no step begins, and the run waits for running operations only as long as `CANCELLATION_DEADLINES_MS` allows. */
+  /**
+   * After an abort, no step begins, and the run waits for running operations only as long as
+   * `CANCELLATION_DEADLINES_MS` allows.
+   */
   readonly signal: AbortSignal;
   /**
    * Called before steps start, to wait for StarRocks work that they would disturb, such as running loads. Returns

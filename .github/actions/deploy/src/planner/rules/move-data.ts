@@ -37,8 +37,8 @@ import { pendingVersionChange } from './upgrade.ts';
 /*
  * These rules move existing data when cluster.yaml names another folder for it. The data does not contain its own path,
  * so a complete copy works as well. A BE has much data, which is copied while the BE runs, one BE at a time. Then the
- * BE stops, the rest is copied, and it starts with the copy (`moveDataAndComposeUpOperations`). The old folder keeps its
- * name until the leader has seen all tablets again.
+ * BE stops, the rest is copied, and it starts with the copy (`moveDataAndComposeUpOperations`). The old folder keeps
+ * its name until the leader has seen all tablets again.
  */
 
 /** Copies the data of the next BE, unless a BE whose copy is ready has to restart first. */

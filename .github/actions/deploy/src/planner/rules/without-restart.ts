@@ -65,7 +65,8 @@ export function postponeUnfixableSettingDrift(v: ClusterView): PlannerDecision |
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */
 export function replaceFilesWithoutRestart(v: ClusterView): PlannerDecision | null {
   const steps = selectedMachines(v).flatMap(({ host, machine }): Step[] => {
-    // Skip machines without FE or BE: `updateFilesOnNodelessMachines` handles them, because their files must be uploaded first.
+    // Skip machines without FE or BE: `updateFilesOnNodelessMachines` handles them, because their files must be
+    // uploaded first.
     if (hasNoNodes(host)) return [];
     return replaceFilesStep(
       host,

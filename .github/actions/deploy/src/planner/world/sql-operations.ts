@@ -46,8 +46,8 @@ interface OnBlacklists extends AboutNode {
 const kind = <Fields = unknown>(one: StatementKind<Fields>) => one;
 
 /**
- * Every statement that a plan may hold, besides those of `SQL_RECONCILERS_BY_ACTION`. All may be repeated, because a SHOW
- * checks the state first. `remote/starrocks/` has their SQL and carries them out.
+ * Every statement that a plan may hold, besides those of `SQL_RECONCILERS_BY_ACTION`. All may be repeated, because a
+ * SHOW checks the state first. `remote/starrocks/` has their SQL and carries them out.
  */
 const sqlOperations = {
   addFollower: kind<AboutNode>({

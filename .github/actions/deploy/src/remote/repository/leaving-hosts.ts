@@ -49,7 +49,8 @@ function undeclared(desired: ClusterJson, world: World): Map<string, IsStillKnow
     const { address } = host;
     const answer = world.hosts[address];
     for (const { service } of answer?.known === true ? answer.value.containers : []) {
-      // Skip tools such as Prometheus: `removeUndeclaredProxiesAndMonitoring` removes their containers without their earlier configuration.
+      // Skip tools such as Prometheus: `removeUndeclaredProxiesAndMonitoring` removes their containers without their
+      // earlier configuration.
       if (isProxyOrMonitoringService(service)) continue;
       if (nodeServicesOf(host).every(one => one.name !== service)) add(address, (_, name) => name === service);
     }
