@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '#deploy/base/error.ts';
 import { mergeNotes, mergeSentencesAcrossHosts, problemNote } from '#deploy/report/note.ts';
+import { groupWavesIntoPhases } from '#deploy/report/phases.ts';
 import { confirmationQuestion, renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { textWidth } from '#deploy/report/terminal-text.ts';
 import { days } from './days.ts';
@@ -69,6 +70,13 @@ it('without a majority, machines that are not reached are counted, and their sta
   expect(shown('no majority')).toMatch(/^10\.0\.0\.11 +follower +1 .+no FE leads even now$/m);
   expect(shown('no majority').match(/^✗ .*/gm)).toHaveLength(2);
   expect(shown('no majority')).not.toMatch(/^10\.0\.0\.1[23] +follower/m);
+});
+
+it('the phases of an upgrade take as long as its timeline, with the wait for an image of the metadata', () => {
+  const { waves = [], timeline = [] } = reports[3]['an upgrade'] ?? {};
+  const inPhases = groupWavesIntoPhases(waves).reduce((sum, { seconds }) => sum + (seconds ?? 0), 0);
+  expect(timeline.find(({ action }) => action === 'image')).toMatchObject({ from: 0, to: 35 });
+  expect(inPhases).toBe(timeline.at(-1)?.to);
 });
 
 it('a question names its danger', () => {

@@ -39,21 +39,21 @@ interface WaveGroup {
   readonly waves: WaveReport[];
   readonly before: Set<string>;
   readonly afterwards: Set<string>;
-  /** Seconds spent on copying data folders before the waves of this group. */
-  copies: number;
+  /** Expected seconds of the supporting steps in `before` and `afterwards`. */
+  supportSeconds: number;
 }
 
 export function groupWavesIntoPhases(all: readonly WaveReport[]): PlanPhase[] {
   const groups: WaveGroup[] = [];
   const told = new Set<string>();
   let waiting: string[] = [];
-  let copies = 0;
+  let supportSeconds = 0;
   for (const wave of all.filter(({ steps }) => !steps.every(({ action }) => HIDDEN_ACTIONS.has(action)))) {
     if (wave.steps.every(({ action }) => SUPPORTING_ACTIONS.has(action))) {
       // List each supporting step only once, although an upgrade switches tablet balancing off again after each FE.
       if (!told.has(wave.title)) waiting.push(wave.title);
       told.add(wave.title);
-      copies += Math.max(...wave.steps.map(({ action, seconds }) => (action === 'copy' ? seconds : 0)));
+      supportSeconds += secondsOfWave(wave);
       continue;
     }
     const key = phaseKey(wave);
@@ -61,18 +61,21 @@ export function groupWavesIntoPhases(all: readonly WaveReport[]): PlanPhase[] {
     const group =
       last?.key === key
         ? last
-        : { key, waves: [], before: new Set<string>(), afterwards: new Set<string>(), copies: 0 };
+        : { key, waves: [], before: new Set<string>(), afterwards: new Set<string>(), supportSeconds: 0 };
     if (group !== last) groups.push(group);
     group.waves.push(wave);
-    group.copies += copies;
-    copies = 0;
+    group.supportSeconds += supportSeconds;
+    supportSeconds = 0;
     for (const title of waiting) group.before.add(title);
     waiting = [];
   }
   const last = groups.at(-1);
   for (const title of waiting) last?.afterwards.add(title);
+  if (last !== undefined) last.supportSeconds += supportSeconds;
   return groups.map(phaseOf);
 }
+
+const secondsOfWave = ({ steps }: WaveReport): number => Math.max(...steps.map(step => step.seconds));
 
 /**
  * Returns a key that is equal for waves that belong in one phase. It includes the wave's title, so that the restart of
@@ -90,10 +93,10 @@ const kindOf = (service: string | null): 'FE' | 'BE' | 'tool' | 'machine' =>
         ? 'FE'
         : 'BE';
 
-function phaseOf({ waves, before, afterwards, copies }: WaveGroup): PlanPhase {
+function phaseOf({ waves, before, afterwards, supportSeconds }: WaveGroup): PlanPhase {
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = steps.flatMap(({ host }) => host ?? []);
-  const seconds = waves.map(wave => Math.max(...wave.steps.map(step => step.seconds)));
+  const seconds = waves.reduce((sum, wave) => sum + secondsOfWave(wave), supportSeconds);
   return {
     title: titleOf(waves),
     // If the hosts are handled one after another, list them in that order; otherwise sort them by address.
@@ -103,7 +106,7 @@ function phaseOf({ waves, before, afterwards, copies }: WaveGroup): PlanPhase {
     remaining: remainingCapacity(waves),
     before: [...before],
     afterwards: [...afterwards],
-    seconds: steps.some(({ action }) => action === 'drain') ? null : seconds.reduce((sum, one) => sum + one, copies),
+    seconds: steps.some(({ action }) => action === 'drain') ? null : seconds,
   };
 }
 

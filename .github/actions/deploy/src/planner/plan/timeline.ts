@@ -38,7 +38,8 @@ const SECONDS: Readonly<Record<StepAction, number>> = {
   note: 0,
   hold: 1,
   resume: 1,
-  image: 5,
+  // The leader checks once a minute whether it has to write an image.
+  image: 35,
   stop: 3,
   adopt: 1,
   drop: 1,
