@@ -21,13 +21,13 @@ import {
 } from './command-io.ts';
 
 /** Where the cluster file is written. */
-export interface ImportTarget {
+export interface ImportOutputOptions {
   /** A path, or `-` for standard output. */
   readonly out: string;
   readonly force?: boolean;
 }
 
-export interface ImportOptions extends ImportTarget {
+export interface ImportOptions extends ImportOutputOptions {
   /** The StarRocks release that runs on the machines. */
   readonly version?: string;
 }
@@ -64,7 +64,7 @@ const isTopologyFile = (file: string): boolean =>
 
 const textOf = (file: string): string => decodeText(readFileOrThrowWithHint(file, 'Name a topology or an inventory.'));
 
-function importYaml(file: string, release: string | null, target: ImportTarget): number {
+function importYaml(file: string, release: string | null, target: ImportOutputOptions): number {
   const found = importTopology(textOf(file), release, target.out);
   if (found.text === null)
     throw refusalOf(
@@ -96,13 +96,16 @@ function refusalOf({ draft }: ImportFailure, sentences: readonly string[]): Comp
  * Protects an existing cluster file from an import.
  * @throws CompilerUserError if the file exists and may not be overwritten
  */
-export function refuseToOverwriteClusterFile({ out, force }: ImportTarget): void {
+export function refuseToOverwriteClusterFile({ out, force }: ImportOutputOptions): void {
   if (out !== '-' && force !== true && existsSync(out))
     throw new CompilerUserError(`${out} exists. Write over it with --force, or print with --out -.`);
 }
 
 /** Writes the cluster file. Standard error gets each machine with its nodes, and what a person must check. */
-export function writeImportedFile({ text, machines, notes }: ImportSuccess, { out }: Pick<ImportTarget, 'out'>): void {
+export function writeImportedFile(
+  { text, machines, notes }: ImportSuccess,
+  { out }: Pick<ImportOutputOptions, 'out'>,
+): void {
   if (out === '-') process.stdout.write(text);
   else {
     writeFileAtomically(out, text.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));

@@ -14,7 +14,7 @@ export function jsonField(value: unknown, name: string): unknown {
 }
 
 /** Returns the entries of the list under a key; none if there is no such list. */
-export function jsonList(value: unknown, name: string): readonly unknown[] {
+export function jsonArrayField(value: unknown, name: string): readonly unknown[] {
   const list = jsonField(value, name);
   return Array.isArray(list) ? list : [];
 }
@@ -72,7 +72,7 @@ let validateHost: ValidateFunction<CompiledHost> | undefined;
  * @returns null if the file does not have the host, or if its entry is not valid
  */
 export function readCompiledHost(text: string, address: string): CompiledHost | null {
-  const host = jsonList(parseJson(text), 'hosts').find(one => jsonField(one, 'address') === address);
+  const host = jsonArrayField(parseJson(text), 'hosts').find(one => jsonField(one, 'address') === address);
   const { definitions } = contract;
   validateHost ??= compileSchema<CompiledHost>({ ...definitions.host, definitions });
   return validateHost(host) ? host : null;

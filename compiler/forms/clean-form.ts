@@ -74,7 +74,10 @@ class ValueNormalizer {
    * The respelled values, keyed by offset, so that a value that several hosts share through an alias is listed once.
    */
   private readonly forms = new Map<number, ValueSpellingFix>();
-  /** For each value, by offset: whether all keys that share it through a YAML alias normalized it the same way. */
+  /**
+   * YAML aliases let several keys use one value, and each key may read it differently. For each value, by its offset in
+   * the file, this holds the first reading and whether all later readings agree with it.
+   */
   private readonly readAs = new Map<number, { readonly first: YamlNode; isAgreed: boolean }>();
   private readonly seen = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
 

@@ -1,5 +1,5 @@
 import type { BeIndex } from '../contract/cluster-json.ts';
-import { jsonField, jsonList } from '../contract/read-cluster-json.ts';
+import { jsonArrayField, jsonField } from '../contract/read-cluster-json.ts';
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { capitalize } from '../diagnostics/message-text.ts';
 import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
@@ -224,9 +224,9 @@ const beInstanceKey = (address: string, index: BeIndex): string => `${address}/$
  */
 export function readPreviousPorts(previous: unknown, tried = false): PreviousPorts {
   const be = new Map<string, Partial<BePorts>>();
-  for (const host of jsonList(previous, 'hosts')) {
+  for (const host of jsonArrayField(previous, 'hosts')) {
     const address = jsonField(host, 'address');
-    const services = jsonList(host, 'be');
+    const services = jsonArrayField(host, 'be');
     if (tried && services.length < 2) continue;
     for (const service of services) {
       const index = jsonField(service, 'index');

@@ -147,8 +147,9 @@ export interface KeyChangeImpact {
 }
 
 /**
- * Checks an `x-edit` of the schema.
- * @throws if the class is unknown, the services do not fit the class, or `immutable` has no note
+ * Parses `x-edit`, the schema's annotation of what a change of a key costs. Its `class` is the kind of cost.
+ * @throws if the class is unknown, if `services` is missing for a restart or given for another class, or if `immutable`
+ * has no note
  */
 export function parseKeyChangeImpact(written: KeyChangeAnnotation): KeyChangeImpact {
   const { class: name, note = null, shares = false } = written;

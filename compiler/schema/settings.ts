@@ -40,7 +40,10 @@ export type ValuesWithSourceSpans<N> = N extends { readonly additionalProperties
       ? readonly ValuesWithSourceSpans<I>[]
       : Located<TypeInferredFromSchemaExamples<N>> | undefined;
 
-/** Values of cluster.yaml without their places. A missing value has the schema's default, or null if there is none. */
+/**
+ * The values of cluster.yaml, without their lines and columns. A missing value has the schema's default, or null if
+ * there is none.
+ */
 export type ValuesWithDefaults<N> = N extends { readonly additionalProperties: object }
   ? Readonly<Record<string, string>>
   : N extends { readonly properties: infer P }

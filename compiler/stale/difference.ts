@@ -1,6 +1,6 @@
 import { createTwoFilesPatch, FILE_HEADERS_ONLY, OMIT_HEADERS } from 'diff';
 import { generatedHostFolderPath } from '../contract/address.ts';
-import { jsonField, jsonList, parseJson } from '../contract/read-cluster-json.ts';
+import { jsonArrayField, jsonField, parseJson } from '../contract/read-cluster-json.ts';
 import { plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
@@ -87,8 +87,8 @@ export function filesOfLastCompile(previous: string | null): ReadonlyMap<string,
   if (previous === null) return files;
   for (const path of ['cluster.json', DIGESTS_FILE, 'README.md', ...Object.values(MONITORING_PATHS)])
     files.set(path, null);
-  for (const host of jsonList(parseJson(previous), 'hosts')) {
-    for (const file of jsonList(host, 'files')) {
+  for (const host of jsonArrayField(parseJson(previous), 'hosts')) {
+    for (const file of jsonArrayField(host, 'files')) {
       const digest = jsonField(file, 'sha256');
       files.set(
         `${generatedHostFolderPath(String(jsonField(host, 'address')))}/${jsonField(file, 'path')}`,

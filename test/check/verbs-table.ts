@@ -1,8 +1,8 @@
-import { VERB_NAMES, VERBS } from '#deploy/base/verbs.ts';
+import { VERB_DESCRIPTIONS, VERB_NAMES } from '#deploy/base/verbs.ts';
 import { code, table } from './markdown-table.ts';
 
 /** `verify` does the work of `status` there, and drift has a workflow of its own. */
-const IN_WORKFLOWS = VERB_NAMES.filter(verb => VERBS[verb].inTerminal !== true);
+const IN_WORKFLOWS = VERB_NAMES.filter(verb => VERB_DESCRIPTIONS[verb].inTerminal !== true);
 
 export const CHOICES: readonly string[] = [...IN_WORKFLOWS, 'destroy'];
 
@@ -12,7 +12,7 @@ export const verbsTable = (): string =>
   table(
     ['verb', 'use it to'],
     [
-      ...IN_WORKFLOWS.map(verb => [code(verb), linkTo(VERBS[verb].does, VERBS[verb].page)]),
+      ...IN_WORKFLOWS.map(verb => [code(verb), linkTo(VERB_DESCRIPTIONS[verb].does, VERB_DESCRIPTIONS[verb].page)]),
       [code('destroy'), 'print the commands that delete a cluster; only you can run them'],
     ],
   );
@@ -24,7 +24,7 @@ export const withChoices = (workflow: string): string =>
 /** Returns action.yml with every verb in the description of its input `mode`. */
 export function withModes(action: string): string {
   const names = (change: boolean) =>
-    VERB_NAMES.filter(verb => (VERBS[verb].kind === 'change') === change)
+    VERB_NAMES.filter(verb => (VERB_DESCRIPTIONS[verb].kind === 'change') === change)
       .map(code)
       .join(', ');
   return action.replace(

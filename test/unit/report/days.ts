@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '#deploy/base/error.ts';
-import { VERBS, type Verb } from '#deploy/base/verbs.ts';
+import { VERB_DESCRIPTIONS, type Verb } from '#deploy/base/verbs.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { confChangesByFile } from '#deploy/planner/review/config-changes.ts';
@@ -92,7 +92,7 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
       }),
     ]),
   );
-  const { kind, intent } = VERBS[mode];
+  const { kind, intent } = VERB_DESCRIPTIONS[mode];
   const request = { hosts: null, service: null, intent };
   const away = unreachedMachineProblems(unreached, null);
   const observes = kind === 'observe';

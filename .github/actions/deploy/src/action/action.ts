@@ -1,5 +1,5 @@
 import { DeployError } from '../base/error.ts';
-import { VERB_NAMES, VERBS, type Verb } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS, VERB_NAMES, type Verb } from '../base/verbs.ts';
 import { dispatchClusterCommand } from '../features/dispatch.ts';
 import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import { syncIssue } from '../remote/github/comments-and-issues.ts';
@@ -140,7 +140,7 @@ async function publish(report: RunReport): Promise<void> {
   });
   await appendJobSummary(jobSummary(report));
   if (failsWorkflowJob(report)) failJob(runResultSentence(report));
-  if (VERBS[report.mode].watchesDrift) await keepDriftIssue(report);
+  if (VERB_DESCRIPTIONS[report.mode].watchesDrift) await keepDriftIssue(report);
 }
 
 /**

@@ -184,7 +184,7 @@ const DESCRIPTIONS = {
 
 export type Verb = keyof typeof DESCRIPTIONS;
 
-export const VERBS: Readonly<Record<Verb, Description>> = DESCRIPTIONS;
+export const VERB_DESCRIPTIONS: Readonly<Record<Verb, Description>> = DESCRIPTIONS;
 
 export const VERB_NAMES = Object.keys(DESCRIPTIONS) as readonly Verb[];
 

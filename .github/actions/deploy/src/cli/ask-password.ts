@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
-import { VERBS, type Verb } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { newPasswordEnvName } from '../features/password/change-password.ts';
 import { ROOT_USER } from '../planner/world/placement.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
@@ -39,14 +39,14 @@ export async function askStarRocksPassword(
   if (variable === null || secretWithoutTrailingNewline(process.env[variable]) !== '') return null;
   const verdictOn = attempt ?? (password => checkPassword(password, cluster, options));
   // Do not ask if a login without a password works: the StarRocks user has none yet.
-  if (VERBS[mode].setsPassword && (await verdictOn(null)) === 'right') return null;
+  if (VERB_DESCRIPTIONS[mode].setsPassword && (await verdictOn(null)) === 'right') return null;
   const question = `StarRocks password of ${user} on ${cluster.cluster}`;
   for (let left = TRIES; left > 0; left -= 1) {
     const password = await promptForSecret(`${question}: `, variable);
     if (!password) return null;
     const verdict = await verdictOn(password);
     // If the cluster has no password yet, a deploy sets the typed one. A typo would lock everybody out, so ask twice.
-    const sets = VERBS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
+    const sets = VERB_DESCRIPTIONS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
     if (verdict === 'wrong') process.stderr.write('StarRocks does not take this password.\n');
     else if (
       sets &&

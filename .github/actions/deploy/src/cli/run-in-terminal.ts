@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { VERBS, type Verb } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
 import { createLiveProgressView, createLogProgressView, type ProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
@@ -60,7 +60,7 @@ export function printReport(report: RunReport, options: TerminalOptions): void {
 /** Prompts for `--reason` if the command needs one and none was given. The run's audit record stores the reason. */
 async function withReason(mode: Verb, options: TerminalOptions): Promise<TerminalOptions> {
   const { reason = '', dryRun, yes } = options;
-  const isMissing = VERBS[mode].needsReason === true && reason.trim() === '';
+  const isMissing = VERB_DESCRIPTIONS[mode].needsReason === true && reason.trim() === '';
   if (!isMissing || dryRun === true || yes === true || !canPromptUser()) return options;
   const typed = await askLine('Why? The record of the run keeps the reason: ', '--reason TEXT');
   return typed ? { ...options, reason: typed } : options;
@@ -83,7 +83,12 @@ type Consent =
 
 /** Shows the plan and asks the user to confirm it. Without a terminal, consent counts as given, so scripts go on. */
 async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks): Promise<Consent> {
-  if (VERBS[mode].question === undefined || options.dryRun === true || options.yes === true || !canPromptUser())
+  if (
+    VERB_DESCRIPTIONS[mode].question === undefined ||
+    options.dryRun === true ||
+    options.yes === true ||
+    !canPromptUser()
+  )
     return { given: true, shown: null };
   // This call throws if a required `--reason` is missing. Fail now, and not after the user has confirmed the plan.
   requireReasonIfManualRun(await runInputFromCliOptions(mode, options), process.env);
@@ -217,11 +222,11 @@ function progressView(colour: ColourMode): ProgressView {
 type OwnParts = Pick<CommandDefinition, 'group'> & Partial<Pick<CommandDefinition, 'npmScript' | 'options' | 'run'>>;
 
 /**
- * Defines the CLI command for one of the cluster operations in `VERBS`, such as `deploy` or `status`. The command gets
- * the standard options and action, unless `own` overrides them.
+ * Defines the CLI command for one of the cluster operations in `VERB_DESCRIPTIONS`, such as `deploy` or `status`. The
+ * command gets the standard options and action, unless `own` overrides them.
  */
 export function defineClusterCommand(verb: Verb, own: OwnParts): CommandDefinition {
-  const { does: summary, kind } = VERBS[verb];
+  const { does: summary, kind } = VERB_DESCRIPTIONS[verb];
   if (kind === 'change')
     return {
       name: verb,

@@ -54,7 +54,7 @@ export const symptomOnlyForNodeKind =
   evidence =>
     evidence.node.service.kind === kind ? sign(evidence) : null;
 
-export const probedMachineFact = ({ answer }: NodeEvidence, name: string): string => answer?.machine[name] ?? '?';
+export const machineProbeValue = ({ answer }: NodeEvidence, name: string): string => answer?.machine[name] ?? '?';
 
 export const containerStateOf = ({ answer, node }: NodeEvidence) => answer?.containers[node.service.name];
 
@@ -85,7 +85,7 @@ export const fullStorageDiskSymptom = failedConditionSymptom({
 });
 
 export function fullDockerDiskSymptom(evidence: NodeEvidence): string | null {
-  const free = Number(probedMachineFact(evidence, 'docker_root_free_kib') || '?') * 1024;
+  const free = Number(machineProbeValue(evidence, 'docker_root_free_kib') || '?') * 1024;
   return free < FULL ? `${formatGigabytes(free)} free on the disk of Docker's own folder` : null;
 }
 
@@ -99,7 +99,7 @@ export function outOfMemorySymptom(evidence: NodeEvidence): string | null {
     // The exit code is 0 once Docker has started the container again.
     return code ? `the container exited with ${code}, OOMKilled` : 'Docker says OOMKilled';
   }
-  const last = probedMachineFact(evidence, 'last_oom_kill');
+  const last = machineProbeValue(evidence, 'last_oom_kill');
   return code === 137 && KILLED[evidence.node.service.kind].test(last)
     ? `the container exited with 137, and the kernel log says: ${last}`
     : null;
@@ -107,7 +107,7 @@ export function outOfMemorySymptom(evidence: NodeEvidence): string | null {
 
 /** Finds a crash from missing AVX2 in the log. Skips processors other than x86-64, which need no AVX2. */
 export const illegalInstructionSymptom: Symptom = evidence =>
-  probedMachineFact(evidence, 'avx2') === '-' ? null : lastMatchingLine(evidence.log, /SIGILL|Illegal instruction/);
+  machineProbeValue(evidence, 'avx2') === '-' ? null : lastMatchingLine(evidence.log, /SIGILL|Illegal instruction/);
 
 export function portInUseSymptom({ node }: NodeEvidence): string | null {
   const strangers = node.machine?.listeners.filter(
@@ -130,7 +130,7 @@ export function crashLoopSymptom(evidence: NodeEvidence): string | null {
   const state = containerStateOf(evidence);
   const status = state?.status ?? node.container?.state;
   const restarts = state?.restarts ?? node.container?.restarts ?? 0;
-  const age = Number(probedMachineFact(evidence, 'now')) - Date.parse(node.container?.started_at ?? '') / 1000;
+  const age = Number(machineProbeValue(evidence, 'now')) - Date.parse(node.container?.started_at ?? '') / 1000;
   // If the machine's time is unknown, take a recorded exit code as the sign that the process has just restarted.
   const isYoung = Number.isNaN(age) ? node.container?.exit !== undefined : age < YOUNG_SECONDS;
   const young = status === 'running' && restarts > MANY_RESTARTS && isYoung;

@@ -234,7 +234,7 @@ function effectOnUnhealthyTablets(
   const unhealthy = tablets.value.unhealthy - (tablets.value.own_unhealthy ?? 0);
   if (unhealthy === 0) return [];
   const dead = backends.filter(({ host, alive, tablet_num }) => !alive && tablet_num > 0 && host !== address);
-  // Count machines and not BEs: a tablet has at most one replica per machine, so each machine costs it at most one.
+  // Count machines and not BEs: a tablet has at most one replica per machine, even on one with several BEs.
   const missing = new Set(dead.map(({ host }) => host)).size;
   const fewest = thin_tables.known && thin_tables.value.two_replicas.length > 0 ? 2 : 3;
   const down = dead.length === 1 ? 'a BE is down' : `${dead.length} BEs are down`;

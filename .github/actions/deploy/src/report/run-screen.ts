@@ -1,5 +1,5 @@
 import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
-import { VERBS } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import { withoutLogPrefix, withoutNumbers } from '../diagnose/logs.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
@@ -185,7 +185,7 @@ function durationSentence(waves: readonly WaveReport[]): string {
  */
 export function confirmationQuestion(report: RunReport): string {
   const { mode, cluster, version, from_version: from } = report;
-  const question = report.question ?? VERBS[mode].question ?? 'Go on?';
+  const question = report.question ?? VERB_DESCRIPTIONS[mode].question ?? 'Go on?';
   if (stopsWholeCluster(report))
     return `This switches the WHOLE cluster ${cluster} off: no query and no load until \`npm run repair -- start\`. Go on?`;
   if (from !== undefined && downgradeWarning(from, version) !== null)
@@ -196,7 +196,7 @@ export function confirmationQuestion(report: RunReport): string {
 
 /** Whether a `stop` leaves no node running. */
 const stopsWholeCluster = ({ mode, waves }: Pick<RunReport, 'mode' | 'waves'>): boolean =>
-  VERBS[mode].intent === 'stop' && waves.some(({ impact }) => impact !== null && isOutage(impact));
+  VERB_DESCRIPTIONS[mode].intent === 'stop' && waves.some(({ impact }) => impact !== null && isOutage(impact));
 
 const isOutage = ({ quorum, replicas }: WaveAvailabilityImpact): boolean =>
   (quorum !== null && quorum.up < quorum.needed) || (replicas !== null && replicas.away > 0 && replicas.left === 0);

@@ -1,6 +1,6 @@
 import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
-import { VERBS } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { addressRangeText, indexOfAddress } from './addresses.ts';
@@ -39,7 +39,7 @@ const lacksOnlyUnreachedHosts = ({ steps, problems }: RunReport): boolean =>
  */
 export const failsWorkflowJob = (report: RunReport): boolean =>
   report.undone === true ||
-  (isFailedOutcome(report.outcome) && !(VERBS[report.mode].isPreview && wouldDeploySomeHostsOnly(report)));
+  (isFailedOutcome(report.outcome) && !(VERB_DESCRIPTIONS[report.mode].isPreview && wouldDeploySomeHostsOnly(report)));
 
 /** Whether the run changed something, or found something that a deploy would do now. */
 export const hasChanges = (report: RunReport): boolean => {
@@ -73,7 +73,8 @@ export function runResultSentence(report: RunReport): string {
         ? `${cluster} changed on ${changed} and is as declared. ${capitalize(nodes.text)}`
         : `${cluster} changed on ${changed}, which are now as declared. ${others}`;
     case 'differs': {
-      if (VERBS[mode].kind === 'observe') return `${cluster}: ${nodes.text} ${notDeployed(report)}`.trimEnd();
+      if (VERB_DESCRIPTIONS[mode].kind === 'observe')
+        return `${cluster}: ${nodes.text} ${notDeployed(report)}`.trimEnd();
       if (report.steps.some(step => step.outcome === 'done'))
         return `${cluster} changed on ${changed}.${postponedText(report)}`;
       const does = headline ?? (postponedText(report) === '' ? firstReason(report) : 'nothing can be done now');
@@ -88,7 +89,7 @@ export function runResultSentence(report: RunReport): string {
     case 'refused':
     case 'failed':
       // If a read-only command finds nodes down, only count them here. Other parts of the report give the reasons.
-      return VERBS[mode].kind === 'observe' && !nodes.allRun
+      return VERB_DESCRIPTIONS[mode].kind === 'observe' && !nodes.allRun
         ? `${cluster}: ${noLeaderText(report)}${nodes.text}`
         : `${failureTitle(report)}: ${firstReason(report, failureTitle(report))}`;
   }
@@ -106,7 +107,7 @@ export function failureTitle(report: RunReport): string {
   if (wouldDeploySomeHostsOnly(report) || lacksOnlyUnreachedHosts(report))
     return `${cluster}: ${headline ?? 'a deploy does everything else'}, and then fails on ${host}`;
   if (outcome === 'refused')
-    return `${cluster}: ${VERBS[mode].isPreview ? 'a deploy would be' : mode} refused, nothing was changed`;
+    return `${cluster}: ${VERB_DESCRIPTIONS[mode].isPreview ? 'a deploy would be' : mode} refused, nothing was changed`;
   return `${cluster}: ${mode} failed${host === null ? '' : ` on ${host}`}`;
 }
 
@@ -201,17 +202,17 @@ function handVerdict({
   }
   if (mode === 'logs') return `${plural(logs.length, 'log')} of ${cluster} read.`;
   if (mode === 'unlock') return dangers.join(' ');
-  if (VERBS[mode].usesBucket) return `${cluster}: ${headline}.`;
+  if (VERB_DESCRIPTIONS[mode].usesBucket) return `${cluster}: ${headline}.`;
   if (mode === 'password') {
     if (outcome === 'differs') return `${cluster}: would ${steps[0]?.title}. No node restarts for it.`;
     return `${cluster}: the new password is in force${outcome === 'changed' ? '' : ' already'}. ${todo ?? ''}`.trimEnd();
   }
-  if (!VERBS[mode].isOneTask) return null;
+  if (!VERB_DESCRIPTIONS[mode].isOneTask) return null;
   if (outcome === 'converged') return `${cluster}: nothing to ${mode}.`;
   if (outcome === 'differs') return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
   const done = steps.filter(step => step.outcome === 'done').length;
   const where = hosts.filter(host => host.outcome === 'applied').length;
-  const { afterwards = '' } = VERBS[mode];
+  const { afterwards = '' } = VERB_DESCRIPTIONS[mode];
   return `${cluster}: ${mode} done, ${plural(done, 'step')} on ${plural(where, 'host')}. ${afterwards}`.trimEnd();
 }
 

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../base/error.ts';
-import { VERBS } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { approvalForPlan } from '../planner/plan/approval.ts';
 import { availabilityImpactPerWave } from '../planner/plan/impact.ts';
 import { makePlan } from '../planner/plan/plan.ts';
@@ -57,7 +57,7 @@ export function buildRunReport(
     outcome: outcome(options, state),
     ...(plan !== null && { headline: plan.headline }),
     ...(plan?.from !== undefined && { from_version: plan.from }),
-    ...(VERBS[options.mode].kind === 'observe' &&
+    ...(VERB_DESCRIPTIONS[options.mode].kind === 'observe' &&
       state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world, state.thin_tables) }),
     waves: waves(options, state),
     rows: contract(cluster, state),
@@ -75,7 +75,7 @@ export function buildRunReport(
     ),
     advice: [
       ...state.advice,
-      ...(VERBS[options.mode].advises === true ? newerPatchOrEndOfLifeNotice(cluster.version) : []),
+      ...(VERB_DESCRIPTIONS[options.mode].advises === true ? newerPatchOrEndOfLifeNotice(cluster.version) : []),
     ],
     frontends: rows?.frontends.map(row => row.raw) ?? [],
     backends: rows?.backends.filter(({ computes }) => computes !== true).map(row => row.raw) ?? [],
@@ -122,7 +122,7 @@ function contract(desired: ClusterJson, { plan, before }: RunState): ExpectedMem
 
 function outcome(options: ReportOptions, state: RunState): RunOutcome {
   const { problems, findings, plan, records } = state;
-  const verb = VERBS[options.mode];
+  const verb = VERB_DESCRIPTIONS[options.mode];
   if (state.ended !== null && problems.length === 0) return state.ended;
   const changed = records.some(record => record.outcome !== 'not-begun');
   const left = failed(state);
@@ -171,7 +171,7 @@ function dangers({ mode, desired: { cluster } }: ReportOptions, { plan, before, 
   const steps = plan?.waves.flatMap(wave => wave.steps) ?? [];
   // A run that only observes restarts nothing.
   const rollout =
-    plan === null || before === null || VERBS[mode].kind === 'observe'
+    plan === null || before === null || VERB_DESCRIPTIONS[mode].kind === 'observe'
       ? []
       : rolloutDangers(cluster, before, plan.waves);
   return [...rollout, ...fewReplicas(steps, before, cluster), ...notes];
@@ -279,7 +279,7 @@ export function obsoleteComposeFileWarnings(
   before: World | null,
 ): string[] {
   const files = new Map<string, string[]>();
-  for (const { address, deploy_dir } of VERBS[mode].intent === 'adopt' ? desired.cluster.hosts : []) {
+  for (const { address, deploy_dir } of VERB_DESCRIPTIONS[mode].intent === 'adopt' ? desired.cluster.hosts : []) {
     const machine = before?.hosts[address];
     const there = machine?.known === true ? machine.value.by_hand.flatMap(one => one.compose_file ?? []) : [];
     for (const file of new Set(there))

@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
-import { VERBS } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { compareUnmanagedContainersWithConfig } from '../diagnose/container-differences.ts';
 import { approvalForPlan, unapprovedSteps } from '../planner/plan/approval.ts';
 import { makePlan, type Plan } from '../planner/plan/plan.ts';
@@ -38,8 +38,8 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
  * For the `adopt` command, adds to `world` how the conf files of manually started containers differ from the compiled
  * ones. For other commands, returns `world` unchanged.
  */
-export const addConfDifferencesForAdopt = ({ mode, desired }: RunOptions, world: World): World =>
-  VERBS[mode].intent === 'adopt' ? compareUnmanagedContainersWithConfig(desired, world) : world;
+export const compareConfWhenAdopting = ({ mode, desired }: RunOptions, world: World): World =>
+  VERB_DESCRIPTIONS[mode].intent === 'adopt' ? compareUnmanagedContainersWithConfig(desired, world) : world;
 
 /** Returns true if main has a newer commit than the one that was approved. */
 export const isSupersededByNewerCommit = ({ approved, desired }: RunOptions, plan: Plan): boolean =>

@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
-import { VERBS, type Verb } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { parseClusterKnownHosts } from '../diagnose/host-keys.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import { allServicesOf, isProxyOrMonitoringService } from '../planner/world/placement.ts';
@@ -119,7 +119,7 @@ export const prepareRunWithoutSql = (input: RunInput, env: ProcessEnvironment): 
 
 function databasesOf({ mode, databases = '' }: RunInput): string[] {
   const names = splitList(databases);
-  if (names.length === 0 || VERBS[mode].usesBucket) return names;
+  if (names.length === 0 || VERB_DESCRIPTIONS[mode].usesBucket) return names;
   throw new DeployError({
     code: 'E_INPUT',
     message: `${mode} is not about single databases.`,
@@ -170,7 +170,7 @@ function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvi
 }
 
 function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }: DesiredState): RunRequest {
-  const { intent } = VERBS[mode];
+  const { intent } = VERB_DESCRIPTIONS[mode];
   // A host to drop is no longer in cluster.yaml.
   if (intent !== 'drop') selectHostsByAddress(cluster, hosts);
   const refuse = (message: string, hint: string) => new DeployError({ code: 'E_INPUT', message, hint });
@@ -209,8 +209,9 @@ export function requireReasonIfManualRun(
   if (why !== '') return why;
   // A normal deploy needs no reason, because its commit explains it. A deploy that somebody starts by hand in a
   // workflow, without an approved plan, is a repair and needs one.
-  const byHand = VERBS[mode].appliesAll && approved === '' && env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
-  if (dryRun || !(byHand || VERBS[mode].needsReason)) return null;
+  const byHand =
+    VERB_DESCRIPTIONS[mode].appliesAll && approved === '' && env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
+  if (dryRun || !(byHand || VERB_DESCRIPTIONS[mode].needsReason)) return null;
   throw new DeployError({
     code: 'E_NO_REASON',
     message: `${mode} changes the cluster by hand and needs a reason.`,

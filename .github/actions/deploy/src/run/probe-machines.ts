@@ -1,7 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { nullOnDeployError, type Problem } from '../base/error.ts';
 import { redactText } from '../base/safe-text/redact.ts';
-import { VERBS } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { diagnoseCluster } from '../diagnose/diagnose.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import { probesForDiagnosis, probesForServiceLogs } from '../diagnose/evidence.ts';
@@ -22,7 +22,8 @@ import type { RunOptions, RunState } from './run-state.ts';
  */
 export async function diagnoseRun(options: RunOptions, machines: ClusterMachines, state: RunState): Promise<void> {
   const hasFailed = state.problems.length > 0 && state.records.length > 0;
-  const isSick = state.findings.some(({ severity }) => severity === 'error') && VERBS[options.mode].kind !== 'change';
+  const isSick =
+    state.findings.some(({ severity }) => severity === 'error') && VERB_DESCRIPTIONS[options.mode].kind !== 'change';
   if (options.mode !== 'diagnose' && !hasFailed && !isSick) return;
   const { world } = state;
   const { cluster } = options.desired;

@@ -1,6 +1,6 @@
 import type { Problem } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
-import { VERBS } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
@@ -27,10 +27,10 @@ import {
   hasLeader,
 } from './planner-facts.ts';
 import {
-  addConfDifferencesForAdopt,
   checkLastDeployAndPlan,
   checkPlanIsApproved,
   checkPlanIsSafe,
+  compareConfWhenAdopting,
   isSupersededByNewerCommit,
   planUndeployedChanges,
 } from './planning.ts';
@@ -90,11 +90,11 @@ async function carryOut(run: Run): Promise<void> {
   if (mode === 'diagnose') return;
   if (mode === 'logs') return updateRunState(state, { logs: await collectLogs(options, machines) });
   if (mode === 'unlock') return updateRunState(state, await freeLocksOfDeadRuns(options, machines, observed));
-  if (VERBS[mode].watchesDrift && isLocked(observed))
+  if (VERB_DESCRIPTIONS[mode].watchesDrift && isLocked(observed))
     return void Object.assign(state, { ended: 'locked', problems: [] });
   const world = await addSettingDriftToState(options, machines, observed);
   updateRunState(state, { before: world, world });
-  if (VERBS[mode].kind !== 'observe') {
+  if (VERB_DESCRIPTIONS[mode].kind !== 'observe') {
     if (!(await deploy(run, world))) return;
   } else {
     updateRunState(state, { problems: otherClusterProblems(desired.cluster, world) });
@@ -102,7 +102,7 @@ async function carryOut(run: Run): Promise<void> {
     if (hasLeader(world)) updateRunState(state, { thin_tables: await machines.live.lowReplicasByDefinition(world) });
   }
   const found = verified(options, state);
-  if (VERBS[mode].kind === 'change') return updateRunState(state, { findings: found });
+  if (VERB_DESCRIPTIONS[mode].kind === 'change') return updateRunState(state, { findings: found });
   const { advice, findings } = await run.checkBackups(options, machines);
   updateRunState(state, { advice, findings: [...found, ...findings] });
 }
@@ -111,10 +111,10 @@ async function carryOut(run: Run): Promise<void> {
 async function deploy(run: Run, world: World): Promise<boolean> {
   const { options, machines, state } = run;
   const { mode, dryRun } = options;
-  const before = addConfDifferencesForAdopt(options, world);
+  const before = compareConfWhenAdopting(options, world);
   const plan = await checkLastDeployAndPlan(options, before);
   updateRunState(state, { before, world: before, plan });
-  const mayAct = VERBS[mode].kind === 'change' && !dryRun;
+  const mayAct = VERB_DESCRIPTIONS[mode].kind === 'change' && !dryRun;
   const acts = mayAct && (plan.waves.length > 0 || plan.draining || plan.waits);
   const isRefused = mayAct && plan.problems.length + plan.waiting.length > 0;
   // If main has a newer commit than the approved one, stop without an error: the run for that commit takes over.
@@ -126,7 +126,7 @@ async function deploy(run: Run, world: World): Promise<boolean> {
     waiting: plan.waiting,
     problems: omitSideEffectsOfUnreachableHosts(plan.problems, state.problems),
   });
-  if (!mayAct) return VERBS[mode].watchesDrift === true && !dryRun;
+  if (!mayAct) return VERB_DESCRIPTIONS[mode].watchesDrift === true && !dryRun;
   if (acts && plan.problems.length === 0) {
     updateRunState(state, { problems: await act(run, before, plan) });
     if (!hasLeader(world) && (await hasDiscoveredMoreHostsToRemove(options, state.world))) {
@@ -139,7 +139,7 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   const hasFailed = (acts && state.problems.length > 0) || failuresAmongPostponedChanges(state.waiting).length > 0;
   if (hasFailed && state.records.length === 0) return false;
   // A repair of one node does not check whether the rest of the cluster is as declared.
-  return state.plan?.problems.length === 0 && VERBS[mode].isOneTask !== true;
+  return state.plan?.problems.length === 0 && VERB_DESCRIPTIONS[mode].isOneTask !== true;
 }
 
 /**
@@ -153,7 +153,7 @@ async function act({ options, machines, clients, state, report }: Run, before: W
   updateRunState(state, { notes });
   if (problems.length > 0) return problems;
   // Another run may have changed the cluster before this one got the locks, so plan and check the plan's safety again.
-  const world = addConfDifferencesForAdopt(options, await lockAndObserve(options, machines, before, first));
+  const world = compareConfWhenAdopting(options, await lockAndObserve(options, machines, before, first));
   updateRunState(state, { before: world, world });
   const plan = await checkLastDeployAndPlan(options, world);
   updateRunState(state, { plan, waiting: plan.waiting });
@@ -177,7 +177,7 @@ function verified({ desired, mode }: RunOptions, { before, world, records, waiti
   const named = records.flatMap(({ step: { host, service } }) =>
     host === null || service === null ? [] : [nodeKey(host, service)],
   );
-  const steps = VERBS[mode].kind === 'observe' ? (plan?.waves.flatMap(wave => wave.steps) ?? []) : [];
+  const steps = VERB_DESCRIPTIONS[mode].kind === 'observe' ? (plan?.waves.flatMap(wave => wave.steps) ?? []) : [];
   const found = demoteExpectedDeviationsToWarnings(verifyCluster(desired.cluster, before, world, new Set(named)), [
     ...waiting,
     ...steps,

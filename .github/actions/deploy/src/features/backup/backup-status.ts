@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
-import { VERBS } from '../../base/verbs.ts';
+import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import {
   describeBackupAge,
   incompleteBackupWarning,
@@ -60,7 +60,7 @@ export async function checkBackupStatus(
     const { message, hint } = error.problem;
     // An unreadable bucket is a finding in an unattended drift check, where silence would look like health. Otherwise
     // it is only advice, because a person at a terminal may lack the bucket's keys.
-    return VERBS[mode].watchesDrift
+    return VERB_DESCRIPTIONS[mode].watchesDrift
       ? { advice: [], findings: [unreadableBucketDeviation(backup, message, hint)] }
       : { advice: [`The age of the last backup is not known. ${message}`], findings: [] };
   }

@@ -114,7 +114,7 @@ export const PACKAGE_JSON = 'package.json';
 
 /**
  * Adds an updated package.json to a release's files if the user's package.json lacks some of our npm scripts. This
- * works with the `update` command of any earlier release, because it writes whatever files the new release lists.
+ * also works when an earlier release runs `update`: that command writes every file that the new release lists.
  * @param manifest the text of the repository's package.json, or null
  */
 export function addMissingNpmScripts(release: ProgramRelease, manifest: string | null): ProgramRelease {

@@ -51,8 +51,9 @@ async function logInWithAny(
 }
 
 /**
- * Finds out which of these passwords the user has on one FE. Tries them in this order, then none.
- * @returns the password, null for none; `another` if the FE takes none of them; unknown if it does not answer
+ * Finds out which of these passwords the user has on one FE. Tries them in this order, and then a login without a
+ * password.
+ * @returns the password; null if the user has no password; `another` if every login fails; unknown without an answer
  */
 export const findWorkingPassword = (
   fe: MachineRoute,

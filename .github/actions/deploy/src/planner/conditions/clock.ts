@@ -20,7 +20,8 @@ interface ClockOffset {
 
 /**
  * Compares a machine's clock with the clocks of the FEs. The runner's clock does not matter to StarRocks.
- * @returns null for a clock that agrees, and for a correct clock that differs only from wrong ones
+ * @returns null if the clock agrees with all FEs, or if some FE disagrees with more FEs than it does: then that FE's
+ * clock is the wrong one
  */
 export function clockOffsetFromFrontends(
   address: string,

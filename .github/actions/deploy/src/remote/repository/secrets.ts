@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { secretsIn } from '#compiler/rules/secret-detection.ts';
 import { DeployError } from '../../base/error.ts';
-import { VERBS, type Verb } from '../../base/verbs.ts';
+import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
 import { parseCompiledConf } from '../../planner/world/conf-values.ts';
 import { nodeServicesOf } from '../../planner/world/placement.ts';
 import type { ProcessEnvironment } from '../github/client.ts';
@@ -35,7 +35,7 @@ export function readServiceSecrets(
 ): Readonly<Record<string, string>> {
   const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariablesByUse(cluster);
   const given = (name: string) => [name, secretWithoutTrailingNewline(env[name])] as const;
-  const { usesBucket, startsServices, appliesAll } = VERBS[mode];
+  const { usesBucket, startsServices, appliesAll } = VERB_DESCRIPTIONS[mode];
   if (!usesBucket && (!startsServices || dryRun))
     return Object.fromEntries([...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
   const values = [...new Set(usesBucket ? ofBackup : [...inConf, ...ofRegistry, ...(appliesAll ? ofVolume : [])])].map(

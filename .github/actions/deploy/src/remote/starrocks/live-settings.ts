@@ -32,7 +32,7 @@ interface AppliedSettings {
 
 /**
  * Applies settings to a running node, and reads them back there.
- * @param access to the FE itself, or to any FE for a BE
+ * @param access the FE to ask. An FE's settings need that very FE; a BE's settings can go through any FE.
  * @param given is filled with the changes as they are made
  * @throws DeployError E_SETTING if the node needs a restart for a setting, E_SETTING_VALUE if it needs another value
  */

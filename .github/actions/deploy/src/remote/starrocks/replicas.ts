@@ -25,9 +25,9 @@ export const STATISTICS_DATABASE = '_statistics_';
 export const SHOW_PROC_DBS = "SHOW PROC '/dbs'";
 
 /** Keeps only the digits of an id, so that no value can leave the quotes of a statement. */
-export const digitsOnly = (id: string): string => id.replace(/\D/g, '');
+export const sanitizeNumericId = (id: string): string => id.replace(/\D/g, '');
 
-export const showTablesStatement = (databaseId: string): string => `SHOW PROC '/dbs/${digitsOnly(databaseId)}'`;
+export const showTablesStatement = (databaseId: string): string => `SHOW PROC '/dbs/${sanitizeNumericId(databaseId)}'`;
 
 /** Parses the tables of one database from SHOW PROC. Leaves out views and external tables, which have no tablets. */
 export const parseDataTables = (database: string, databaseId: string, rows: readonly SqlRow[]): DataTable[] =>
@@ -36,7 +36,7 @@ export const parseDataTables = (database: string, databaseId: string, rows: read
     .map(({ TableName: table = '', TableId: id = '', Type: type }) => ({
       database,
       table,
-      path: `${digitsOnly(databaseId)}/${digitsOnly(id)}`,
+      path: `${sanitizeNumericId(databaseId)}/${sanitizeNumericId(id)}`,
       materialized: type === 'MATERIALIZED_VIEW',
     }));
 

@@ -4,7 +4,7 @@ import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, queryFeOrNull, withStreamsToNodePort } from './cluster-state.ts';
 import { httpGet } from './node-http.ts';
-import { digitsOnly } from './replicas.ts';
+import { sanitizeNumericId } from './replicas.ts';
 import type { SqlRow } from './rows.ts';
 import { emptyRowsOnNotFoundError, SqlFailure } from './sql-failure.ts';
 
@@ -121,7 +121,9 @@ export async function readOpenLoads(
   const found = new Map<string, string[]>();
   for (const id of ids) {
     // The database may have been dropped in the meantime.
-    const rows = await sql.query(`SHOW PROC '/transactions/${digitsOnly(id)}/running'`).catch(emptyRowsOnNotFoundError);
+    const rows = await sql
+      .query(`SHOW PROC '/transactions/${sanitizeNumericId(id)}/running'`)
+      .catch(emptyRowsOnNotFoundError);
     const open = rows.filter(row => UNCOMMITTED.has(row['TransactionStatus'] ?? ''));
     if (open.length > 0)
       found.set(

@@ -17,12 +17,12 @@ import { sqlName } from './quoting.ts';
 import {
   countTabletsAtRiskWithoutBe,
   type DataTable,
-  digitsOnly,
   highestReplicaCountOf,
   parseDataTables,
   partitionNamesByReplicaCount,
   SHOW_PROC_DBS,
   STATISTICS_DATABASE,
+  sanitizeNumericId,
   showPartitionsStatement,
   showReplicaStatusStatement,
   showTablesStatement,
@@ -266,18 +266,18 @@ export async function readUnhealthyTablets(sql: SqlConnection): Promise<Unhealth
   const found: UnhealthyTablet[] = [];
   const tables = new Map<string, TableRows>();
   for (const id of left) {
-    const [row = {}] = await sql.query(`SHOW TABLET ${digitsOnly(id)}`);
+    const [row = {}] = await sql.query(`SHOW TABLET ${sanitizeNumericId(id)}`);
     const place = new SqlRowReader('SHOW TABLET', row);
     // An IndexId of -1 means that the tablet's table was dropped in the meantime.
     if (place.text('IndexId') === '-1') continue;
     const [database, table] = [place.text('DbName'), place.text('TableName')];
-    const path = `${digitsOnly(place.text('DbId'))}/${digitsOnly(place.text('TableId'))}`;
+    const path = `${sanitizeNumericId(place.text('DbId'))}/${sanitizeNumericId(place.text('TableId'))}`;
     const { partitions, bad } = tables.get(path) ?? (await readTable(sql, { database, table, path }));
     tables.set(path, { partitions, bad });
-    const partition = digitsOnly(place.text('PartitionId'));
+    const partition = sanitizeNumericId(place.text('PartitionId'));
     const defined = partitions.find(one => one['PartitionId'] === partition);
     const replicas = await sql.query(
-      `SHOW PROC '/dbs/${path}/partitions/${partition}/${digitsOnly(place.text('IndexId'))}'`,
+      `SHOW PROC '/dbs/${path}/partitions/${partition}/${sanitizeNumericId(place.text('IndexId'))}'`,
     );
     for (const [tablet, rows] of groupBy(replicas, one => one['TabletId'] ?? '')) {
       if (!left.delete(tablet)) continue;
@@ -319,7 +319,7 @@ async function unhealthyIds(sql: SqlConnection): Promise<Set<string>> {
   const ids = new Set<string>();
   for (const { DbId: id = '', UnhealthyTabletNum: count } of await sql.query("SHOW PROC '/statistic'")) {
     if (id === 'Total' || Number(count) === 0) continue;
-    const [row] = await sql.query(`SHOW PROC '/statistic/${digitsOnly(id)}'`);
+    const [row] = await sql.query(`SHOW PROC '/statistic/${sanitizeNumericId(id)}'`);
     const listed = row?.['UnhealthyTablets']?.match(/\d+/g) ?? [];
     if (listed.length < Number(count))
       throw new SqlFailure('busy', 'the list of unhealthy tablets has changed meanwhile');

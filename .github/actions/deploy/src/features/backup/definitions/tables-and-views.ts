@@ -72,7 +72,7 @@ const setStatement = ({ database, table }: TableName, properties: Properties): s
  * Returns the ALTER TABLE changes that stop StarRocks from deleting a table's old partitions. Each property gets its
  * own statement, because StarRocks accepts only one of them at a time.
  */
-export const disablePartitionExpiryChanges = (table: TableName, expiry: PartitionExpiry): SqlChange[] =>
+export const changesToDisablePartitionExpiry = (table: TableName, expiry: PartitionExpiry): SqlChange[] =>
   Object.keys(expiry).map(key => ({
     what: `to switch off ${key} of ${table.database}.${table.table}, so it may soon delete old partitions`,
     statements: [setStatement(table, { [key]: EXPIRY_OFF[key] ?? '' })],

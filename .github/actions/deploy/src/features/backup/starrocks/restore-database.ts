@@ -7,7 +7,7 @@ import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { executeSqlChanges, type Queryable, type RejectedSqlChange } from '../definitions/sql-changes.ts';
 import {
-  disablePartitionExpiryChanges,
+  changesToDisablePartitionExpiry,
   type PartitionExpiry,
   readPartitionExpiry,
 } from '../definitions/tables-and-views.ts';
@@ -136,7 +136,7 @@ async function suspendExpiry(sql: ClusterSql, plan: RestorePlan): Promise<Pick<R
   for (const { to: table } of plan.tables) {
     const name = { database: plan.to, table };
     const expiry = await readPartitionExpiry(sql, name);
-    const refused = await executeSqlChanges(sql, disablePartitionExpiryChanges(name, expiry));
+    const refused = await executeSqlChanges(sql, changesToDisablePartitionExpiry(name, expiry));
     if (refused.length === 0) held.set(table, expiry);
     notHeld.push(...refused);
   }

@@ -145,7 +145,7 @@ const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
       ];
     }),
   after: (world, { location, host, port }) => updateBackendRow(world, { host, port }, { location }),
-  // The plan's safety proof already tells states apart by each BE's label, so nothing is added here.
+  // Empty, because the key by which the proof identifies a cluster state already includes each BE's label.
   proofKey: () => '',
 };
 
