@@ -15,6 +15,12 @@ test('of the 21 settings that a BE prints otherwise than their defaults, four we
   ]);
 });
 
+test('an emptied setting differs from a default of zero', () => {
+  const row = { BE_ID: '10002', NAME: 'ratio', DEFAULT: '0.0' };
+  expect(parseChangedBeSettings([{ ...row, VALUE: '0' }])).toEqual({});
+  expect(parseChangedBeSettings([{ ...row, VALUE: '' }])).toEqual({ '10002': { ratio: '' } });
+});
+
 test('a BE that is down has told no settings, so none are guessed', () => {
   const seen = cluster(2, { be_settings: knownValue({ '10011': { mem_limit: '3G' } }) });
   const backends = seen.backends.map((row, at) => ({ ...row, alive: at === 0 }));

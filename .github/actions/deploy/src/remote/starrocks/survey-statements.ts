@@ -54,7 +54,7 @@ function isDefaultValue(value: string, written: string): boolean {
   // Expand UDF_RUNTIME_DIR in the default as StarRocks' common.sh does.
   const byDefault = written.replace('${UDF_RUNTIME_DIR}', `${HOME}/lib/udf-runtime`);
   return (
-    (byDefault !== '' && Number(value) === Number(byDefault)) ||
+    (value !== '' && byDefault !== '' && Number(value) === Number(byDefault)) ||
     value === byDefault.replaceAll(', ', ',') ||
     (byDefault.startsWith(HOME) && value.endsWith(byDefault.slice(HOME.length)))
   );
