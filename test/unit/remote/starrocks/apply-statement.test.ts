@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { applyStatement, handLeadershipOver } from '#deploy/remote/starrocks/apply-statement.ts';
+import { sqlAccessToFe } from '#deploy/remote/starrocks/cluster-state.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
@@ -94,6 +95,19 @@ test('a taken metadata lock, an election and a lost answer are waited out', asyn
   ];
   expect(await applyStatement(access(), addFollower, patient)).toBe('done');
   expect(altered()).toHaveLength(4);
+});
+
+test('a channel that sshd refuses for lack of resources is asked for again', async () => {
+  const refusals = [Object.assign(new Error('(SSH) Channel open failure: open failed'), { reason: 4 })];
+  const forward = () => {
+    const refusal = refusals.shift();
+    return refusal === undefined ? fe.connect() : Promise.reject(refusal);
+  };
+  const route = { address: '10.88.0.11', clock_skew_ms: 0, forward };
+  const overSsh = sqlAccessToFe(route, { ...access(), query_port: 9030 });
+  expect(await applyStatement(overSsh, addFollower, patient)).toBe('done');
+  expect(refusals).toEqual([]);
+  expect(altered()).toHaveLength(1);
 });
 
 test('a statement whose answer was lost is not sent again when SHOW has its effect', async () => {
