@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
 import { openSshPoolWithUserKeys, parseFeAddress } from '#deploy/cli/cluster-access.ts';
+import { readDesiredState } from '#deploy/remote/repository/desired-state.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
@@ -38,7 +39,8 @@ test('a login from the terminal waits as long as timeouts.ssh says', async () =>
   );
   const identity = join(project.folder, 'key');
   writeFileSync(identity, keyPair().private, { mode: 0o600 });
-  const pool = await openSshPoolWithUserKeys({ generated: project.generated, knownHosts: 'none', identity });
+  const { cluster } = await readDesiredState(project.generated);
+  const pool = await openSshPoolWithUserKeys({ knownHosts: 'none', identity }, cluster);
   const { port } = silent.address() as AddressInfo;
   const target = { address: '127.0.0.1', host: '127.0.0.1', port, user: 'root', sudo: false, bastion: null };
   await expect(pool.connect({ ...target, host_key: keyPair().public })).rejects.toThrow('within 1 s');

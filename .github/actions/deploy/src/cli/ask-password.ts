@@ -85,7 +85,7 @@ export async function askNewPassword(generated: string, name: string | undefined
 async function checkPassword(password: string | null, cluster: ClusterJson, options: Options): Promise<Verdict> {
   const { user = ROOT_USER, timeouts, fe_ports } = cluster;
   const timeoutMs = timeouts.query * 1000;
-  const reach = await openSshPoolWithUserKeys(options);
+  const reach = await openSshPoolWithUserKeys(options, cluster);
   try {
     for (const ask of await reachableFes(sshTunnelsToFrontends(cluster, reach))) {
       try {

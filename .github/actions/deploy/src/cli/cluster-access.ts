@@ -2,7 +2,7 @@ import { shortIpv6, splitPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
-import { readDesiredState } from '../remote/repository/desired-state.ts';
+import { type DesiredState, readDesiredState } from '../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
 import { secretWithoutTrailingNewline } from '../remote/repository/secrets.ts';
 import { ConnectionPool } from '../remote/ssh/connection-pool.ts';
@@ -40,6 +40,12 @@ export interface TargetMachine {
   readonly host: CompiledHost | null;
 }
 
+interface Targets {
+  readonly machines: readonly TargetMachine[];
+  /** The compiled cluster.yaml; null for a cluster that is reached with `--address`. */
+  readonly desired: DesiredState | null;
+}
+
 export const parseHostsOption = (options: { readonly hosts?: string }): string[] => splitList(options.hosts ?? '');
 
 /** The SSH login timeout with `--address`, where no cluster.yaml sets one. */
@@ -50,13 +56,14 @@ const LOGIN_SECONDS = 10;
  * list of that FE. Machines in maintenance are included only if `--hosts` names them.
  * @throws DeployError E_UNKNOWN_HOST, or the error from reading generated/ or from logging in to StarRocks
  */
-export async function findTargetMachines(options: ClusterAccessOptions): Promise<readonly TargetMachine[]> {
+export async function findTargetMachines(options: ClusterAccessOptions): Promise<Targets> {
   const wanted = parseHostsOption(options);
   if (options.address === undefined) {
-    const { cluster } = await readDesiredState(options.generated);
-    return selectHostsByAddress(cluster, wanted)
+    const desired = await readDesiredState(options.generated);
+    const machines = selectHostsByAddress(desired.cluster, wanted)
       .filter(({ address, maintenance }) => !maintenance || wanted.includes(address))
       .map(host => ({ host, access: { ...host.ssh, address: host.address } }));
+    return { machines, desired };
   }
   const { sshUser: user, sshPort: port } = options;
   const where = { ...parseFeAddress(options.address), user: options.user ?? 'root' };
@@ -65,25 +72,29 @@ export async function findTargetMachines(options: ClusterAccessOptions): Promise
   );
   const addresses = [...new Set([...frontends, ...backends, ...compute_nodes].map(({ host }) => host))];
   rejectUnknownAddresses(addresses, wanted, 'in that cluster');
-  return addresses
+  const machines = addresses
     .filter(address => wanted.length === 0 || wanted.includes(address))
     .map(address => ({
       host: null,
       access: { address, host: address, port, user, sudo: false, bastion: null, host_key: null },
     }));
+  return { machines, desired: null };
 }
 
-/** Returns a pool of SSH connections with the keys of the person at the terminal. */
+/**
+ * Returns a pool of SSH connections with the keys of the person at the terminal.
+ * @param cluster sets the login timeout; undefined for a cluster that is reached with `--address`
+ */
 export async function openSshPoolWithUserKeys(
-  options: KeyOptions & Pick<ClusterAccessOptions, 'generated'>,
+  options: KeyOptions,
+  cluster: Pick<ClusterJson, 'timeouts'> | undefined,
 ): Promise<ConnectionPool> {
-  const declared = options.address === undefined ? await readDesiredState(options.generated) : null;
   return new ConnectionPool({
     credentials: await loadUserSshKeys(options.identity),
     knownHosts: await trustedHostKeys(options),
     counters: newSshCounters(),
     signal: new AbortController().signal,
-    limitSeconds: declared?.cluster.timeouts.ssh ?? LOGIN_SECONDS,
+    limitSeconds: cluster?.timeouts.ssh ?? LOGIN_SECONDS,
   });
 }
 

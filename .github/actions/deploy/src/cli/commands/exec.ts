@@ -63,10 +63,10 @@ type Outcome = number | null | Problem;
  */
 async function exec(words: readonly string[], options: ExecOptions): Promise<number> {
   const command = words.length === 1 ? (words[0] ?? '') : words.map(shellQuote).join(' ');
-  const all = await findTargetMachines(options);
+  const { machines: all, desired } = await findTargetMachines(options);
   const machines = options.service === undefined ? all : all.filter(machine => carries(machine, options.service ?? ''));
   if (machines.length === 0) throw nowhere(options.service);
-  const reach = await openSshPoolWithUserKeys(options);
+  const reach = await openSshPoolWithUserKeys(options, desired?.cluster);
   const running = new Set<StreamedCommand>();
   const stop = () => {
     // A second Ctrl-C ends this program.

@@ -11,7 +11,6 @@ import { allServicesOf } from '../../planner/world/placement.ts';
 import { runStreamedCommand, stopStreamedCommand } from '../../remote/machine/attached.ts';
 import followScript from '../../remote/machine/follow.sh';
 import { inventoryMachines } from '../../remote/machine/inventory.ts';
-import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { secretValuesToMask } from '../../remote/repository/secrets.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { problemText } from '../../report/note-renderers.ts';
@@ -62,12 +61,12 @@ interface LogSource {
  * @returns the exit code: 1 if no log could be read
  */
 async function followLogs(options: FollowOptions): Promise<number> {
-  const machines = await findTargetMachines(options);
-  const all = options.address === undefined ? declaredLogs(machines) : await discoverLogs(machines, options);
+  const { machines, desired } = await findTargetMachines(options);
+  const all = desired === null ? await discoverLogs(machines, options) : declaredLogs(machines);
   const { service } = options;
   const sources = all.filter(({ name }) => service === undefined || name === service);
   if (sources.length === 0) throw noSource(all);
-  const reach = await openSshPoolWithUserKeys(options);
+  const reach = await openSshPoolWithUserKeys(options, desired?.cluster);
   const ended = new AbortController();
   // Lift the listener limit: every followed log listens to this signal, and Node warns of a leak above ten.
   setMaxListeners(0, ended.signal);
@@ -75,9 +74,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
   process.once('SIGINT', stop).once('SIGTERM', stop);
   // Also stop when standard output is closed, as by `| head`.
   process.stdout.once('close', stop);
-  const redacted = createRedactor(
-    options.address === undefined ? secretValuesToMask(await readDesiredState(options.generated), process.env) : [],
-  );
+  const redacted = createRedactor(desired === null ? [] : secretValuesToMask(desired, process.env));
   const text = options.grep?.toLowerCase() ?? '';
   const keep = (line: string) => (line.toLowerCase().includes(text) ? redacted(line) : null);
   const labels = sources.map(({ machine, name }) => `${machine.access.address} ${name.replace(/^starrocks-/, '')}`);

@@ -55,7 +55,7 @@ interface PortsOptions {
 async function ports(options: PortsOptions): Promise<number> {
   const { cluster } = await readDesiredState(options.generated);
   await assertGeneratedIsFresh(options.cluster, options.generated);
-  const reach = await openSshPoolWithUserKeys(options);
+  const reach = await openSshPoolWithUserKeys(options, cluster);
   const ask = async (host: CompiledHost): Promise<NewMachinePorts | DeployedMachinePorts> => {
     try {
       return await readTakenPorts(host, cluster, await reach.connect({ ...host.ssh, address: host.address }));

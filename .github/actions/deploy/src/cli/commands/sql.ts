@@ -134,7 +134,7 @@ async function siteOf(options: SqlOptions): Promise<Site> {
   }
   const { cluster } = await readDesiredState(options.generated);
   const { timeouts, user = ROOT_USER, password_env } = cluster;
-  const reach = await openSshPoolWithUserKeys(options);
+  const reach = await openSshPoolWithUserKeys(options, cluster);
   return {
     name: cluster.cluster,
     ways: sshTunnelsToFrontends(cluster, reach),
