@@ -36,7 +36,7 @@ import { sha256 } from './sha256.ts';
 export interface ReleaseChangeNeedingNewContainer {
   readonly release: string;
   readonly kind: 'fe' | 'be';
-  /** What the change gives a node, as a noun phrase for messages, such as `better JVM options`. */
+  /** The change's benefit for a node, as a noun phrase for messages, such as `better JVM options`. */
   readonly brings: string;
   /**
    * Set this to force a restart: the first deploy after the update then restarts the nodes. The text is a clause that

@@ -37,7 +37,7 @@ const UNLOCK = { d: '-XX:+UnlockDiagnosticVMOptions', e: '-XX:+UnlockExperimenta
 export interface JvmOptionProblem {
   readonly option: string;
   /**
-   * What is wrong. `unknown`: only other Java versions have the option. `strange`: no Java version that we know has it.
+   * `unknown`: only other Java versions have the option. `strange`: no Java version that we know has it.
    * `refused`: it is locked or malformed, so that even a JVM that ignores unknown options does not start.
    */
   readonly kind: 'unknown' | 'strange' | 'refused';

@@ -16,7 +16,7 @@ export interface SchemaKey {
   /** The key's default, described in words or as inline YAML; null for a required key. */
   readonly default: string | null;
   readonly examples: readonly unknown[];
-  /** What a deploy does to a running cluster if this key changes; null for a mapping that only holds other keys. */
+  /** The effect on a running cluster if this key changes; null for a mapping that only holds other keys. */
   readonly edit: KeyChangeImpact | null;
 }
 
@@ -111,7 +111,7 @@ export function schemaTypes(node: SchemaNode): readonly string[] {
   return typeof node.type === 'string' ? [node.type] : node.type;
 }
 
-/** What a deploy does to a running cluster after a key of cluster.yaml changes, in the words of the documentation. */
+/** The effects that a changed key of cluster.yaml can have on a running cluster, in the words of the manual. */
 const EDIT_CLAUSES = {
   none: 'changes nothing on the machines',
   live: 'is applied by SQL, and nothing restarts',

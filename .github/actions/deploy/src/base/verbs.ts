@@ -8,8 +8,8 @@ interface Description {
   /** The manual page about this command, as a path below docs/. */
   readonly page?: string;
   /**
-   * What the command does: `observe` only reports the cluster's state, `plan` also says what a deploy would do, and
-   * `change` may change machines.
+   * An `observe` command only reports the cluster's state, a `plan` command also says what a deploy would do, and a
+   * `change` command may change machines.
    */
   readonly kind: 'observe' | 'plan' | 'change';
   /** The confirmation question that a user in a terminal must answer before anything changes. */

@@ -18,7 +18,7 @@ export type CommandGroup = keyof typeof GROUP_HEADINGS;
 export interface CommandDocsRow {
   /** The words after `npm run NAME --`, such as `--from ADDRESS`. */
   readonly args?: string;
-  /** What the command does, in markdown with links relative to docs/. */
+  /** The manual's description of the command, in markdown with links relative to docs/. */
   readonly does: string;
 }
 
@@ -38,9 +38,9 @@ export interface CommandDefinition {
    */
   readonly npmScript?: readonly [CommandDocsRow, ...CommandDocsRow[]];
   /**
-   * What the command does if the repository has several clusters and none is chosen. By default, it fails and asks for
-   * a choice. `each`: it runs once for each cluster, which is only for commands that change no machine. `new`: it
-   * writes a cluster file, so the chosen cluster need not exist yet.
+   * If the repository has several clusters and none is chosen, a command normally fails and asks for a choice. `each`:
+   * it runs once for each cluster, which is only for commands that change no machine. `new`: it writes a cluster file,
+   * so the chosen cluster need not exist yet.
    */
   readonly clusters?: 'each' | 'new';
   /** Declares the arguments and options. */

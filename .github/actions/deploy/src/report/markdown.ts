@@ -48,7 +48,7 @@ export const markdownHeader = (names: readonly string[]): string[] => [
 export interface PageSection {
   /** The section's priority when the page is too long: sections with a higher number are cut first. */
   readonly rank: number;
-  /** What the lines of `body` are called in the notice that some were cut, such as `rows of SHOW BACKENDS`. */
+  /** A plural noun for the lines of `body`, such as `rows of SHOW BACKENDS`. The notice that some were cut uses it. */
   readonly lines: string;
   readonly before: readonly string[];
   readonly body: readonly string[];

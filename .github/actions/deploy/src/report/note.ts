@@ -23,7 +23,7 @@ export interface Note {
   readonly message: string;
   /** Lines that belong to the message, such as the end of a log, with secrets masked. */
   readonly detail: readonly string[];
-  /** What to do next; '' if the message says it. */
+  /** The reader's next step; '' if the message says it. */
   readonly hint: string;
   /** A shell command that fixes the problem; '' if there is none. Only `renderNoteForTerminal` shows it. */
   readonly command: string;

@@ -84,14 +84,11 @@ const secondsOfWave = ({ steps }: WaveReport): number => Math.max(...steps.map(s
 const phaseKey = ({ title, steps }: WaveReport): string =>
   JSON.stringify([title, [...new Set(steps.map(({ action, service }) => `${action} ${kindOf(service)}`))].sort()]);
 
-const kindOf = (service: string | null): 'FE' | 'BE' | 'tool' | 'machine' =>
-  service === null
-    ? 'machine'
-    : isProxyOrMonitoringService(service)
-      ? 'tool'
-      : service === 'starrocks-fe'
-        ? 'FE'
-        : 'BE';
+function kindOf(service: string | null): 'FE' | 'BE' | 'tool' | 'machine' {
+  if (service === null) return 'machine';
+  if (isProxyOrMonitoringService(service)) return 'tool';
+  return service === 'starrocks-fe' ? 'FE' : 'BE';
+}
 
 function phaseOf({ waves, before, afterwards, supportSeconds }: WaveGroup): PlanPhase {
   const steps = waves.flatMap(wave => wave.steps);

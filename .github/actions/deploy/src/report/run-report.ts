@@ -151,7 +151,7 @@ export interface RunReport {
   readonly proxies?: readonly Readonly<Record<string, string>>[];
   /** The logs that the `logs` command fetched; [] for all other commands. */
   readonly logs: readonly FetchedLog[];
-  /** What clients noticed during the run; absent unless it stopped or started a node of a cluster that had a leader. */
+  /** The run's effect on clients; absent unless it stopped or started a node of a cluster that had a leader. */
   readonly interruption?: ClientInterruption;
   /** Number of connections, commands, statements and so on, by name. */
   readonly counters: Readonly<Record<string, number>>;

@@ -59,7 +59,7 @@ export interface RunState {
   thin_tables?: KnownOrUnknown<LowReplicaTables>;
   diagnoses: readonly Diagnosis[];
   logs: readonly FetchedLog[];
-  /** What clients noticed during the run; absent unless it stopped or started a node. */
+  /** The run's effect on clients; absent unless it stopped or started a node. */
   interruption?: ClientInterruption;
   /** Warnings for the report, one sentence each. */
   notes: readonly string[];

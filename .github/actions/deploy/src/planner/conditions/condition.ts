@@ -33,7 +33,7 @@ interface Answer {
 }
 
 /**
- * What a deploy may do on a machine, from least to most demanding. A task needs the conditions of all earlier ones too.
+ * The tasks of a deploy on a machine, from least to most demanding. Each also needs the conditions of all earlier ones.
  */
 const TASKS = ['anything', 'change', 'start', 'reboot', 'add'] as const;
 export type DeployTaskOnMachine = (typeof TASKS)[number];

@@ -41,8 +41,8 @@ export const requestIncludesService = ({ service }: RunRequest, name: ServiceNam
   service === null || service === name;
 
 /**
- * What a run remembers about its own earlier steps, because observations do not show it. For example, the leader shows
- * a node as alive throughout a restart.
+ * A run's record of its own earlier steps, which observations do not always show. For example, the leader shows a node
+ * as alive throughout a restart.
  */
 export interface RunProgress {
   /** For each node that this run has started, by `address/service`: the start time that StarRocks showed before. */

@@ -7,7 +7,7 @@ interface AttachedCommand {
   /** The command line, which the login shell of the SSH user runs (that of root with `sudo`). */
   readonly command: string;
   readonly sudo: boolean;
-  /** What happens if the SSH connection is lost: a `tied` command ends, and a `free` one keeps running. */
+  /** If the SSH connection is lost, a `tied` command ends, and a `free` one keeps running. */
   readonly life: 'tied' | 'free';
 }
 

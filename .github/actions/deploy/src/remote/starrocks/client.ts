@@ -35,7 +35,7 @@ export interface InteractiveSqlConnection extends SqlConnection {
   answer(sql: string): Promise<StatementResult>;
 }
 
-/** What is needed to word a SQL error: the user to name in its hint, and the secrets to mask in its message. */
+/** The user whom the hint of a SQL error names, and the secrets that its message masks. */
 interface ErrorContext {
   readonly user: string;
   readonly secrets: readonly string[];
