@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
-import { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
-import { checkSnapshotFiles, recordSnapshotFiles } from '#deploy/features/backup/starrocks/snapshot-files.ts';
+import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
+import { checkSnapshotFiles, recordSnapshotFiles } from '#deploy/features/backup/bucket/snapshot-files.ts';
 import { startListingServer } from './listing-server.ts';
 
 const OBJECTS = 1_000_000;

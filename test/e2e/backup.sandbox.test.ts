@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { BackupManifest } from '#deploy/features/backup/starrocks/manifest.ts';
+import type { BackupManifest } from '#deploy/features/backup/decide/manifest.ts';
 import { program } from '../program.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { ArgvWatch } from './argv-watch.ts';

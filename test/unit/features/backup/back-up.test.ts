@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
-import { parseBackupManifest } from '#deploy/features/backup/starrocks/manifest.ts';
+import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
+import { parseBackupManifest } from '#deploy/features/backup/decide/manifest.ts';
 import { snapshotName } from '#deploy/features/backup/starrocks/snapshot-job.ts';
 import {
   bucketFor,

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { BucketClient } from '#deploy/features/backup/starrocks/bucket-client.ts';
+import { BucketClient } from '#deploy/features/backup/bucket/bucket-client.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
 import { checkStorage } from '#deploy/remote/starrocks/storage-check.ts';
 import type { VolumeSettings } from '#deploy/remote/starrocks/storage-volume.ts';

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import { renderBackupPrometheusRules } from '#deploy/features/backup/backup-metrics.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
+import { checkSnapshotFiles } from '#deploy/features/backup/bucket/snapshot-files.ts';
+import type { Backup } from '#deploy/features/backup/decide/manifest.ts';
 import { backupListText } from '#deploy/features/backup/find-backups.ts';
-import type { Backup } from '#deploy/features/backup/starrocks/manifest.ts';
-import { checkSnapshotFiles } from '#deploy/features/backup/starrocks/snapshot-files.ts';
 import { runTestRestore } from '#deploy/features/backup/test-restore.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import {

@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, vi } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
+import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
+import type { Backup } from '#deploy/features/backup/decide/manifest.ts';
 import { type RestoreRequest, runRestore } from '#deploy/features/backup/restore.ts';
-import { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
-import type { Backup } from '#deploy/features/backup/starrocks/manifest.ts';
 import { MachineConnections } from '#deploy/remote/machine/connections.ts';
 import type { MachineSession } from '#deploy/remote/machine/session.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';

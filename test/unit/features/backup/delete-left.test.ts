@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { backupName, repositoryName } from '#deploy/features/backup/starrocks/manifest.ts';
+import { BackupProgressRecord } from '#deploy/features/backup/bucket/unfinished-backup.ts';
+import { backupName, repositoryName } from '#deploy/features/backup/decide/manifest.ts';
 import { snapshotName } from '#deploy/features/backup/starrocks/snapshot-job.ts';
-import { BackupProgressRecord } from '#deploy/features/backup/starrocks/unfinished-backup.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, play, run, starrocks } from './cluster-with-bucket.ts';
 
 clusterWithBucket();

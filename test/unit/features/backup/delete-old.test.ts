@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { type Backup, repositoryName } from '#deploy/features/backup/decide/manifest.ts';
 import { backupsBeyondRetention } from '#deploy/features/backup/retention.ts';
-import { type Backup, repositoryName } from '#deploy/features/backup/starrocks/manifest.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, own, play, run, starrocks } from './cluster-with-bucket.ts';
 
 const backup = (day: number, more: Partial<Backup> = {}): Backup => ({

@@ -1,4 +1,4 @@
-import { isTestRestoreDatabase } from '#deploy/features/backup/starrocks/test-restore-data.ts';
+import { isTestRestoreDatabase } from '#deploy/remote/starrocks/databases.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { parseBackupStatement } from '../../../stand-in/fe/backup-statement.ts';
 import { infoFiles, type SnapshotTable, tabletFiles } from '../../../stand-in/fe/snapshot-files.ts';

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
+import { filesOfResumableBackups, unfinishedBackups } from '#deploy/features/backup/bucket/unfinished-backup.ts';
 import { uploadProgressText } from '#deploy/features/backup/starrocks/copier.ts';
-import { filesOfResumableBackups, unfinishedBackups } from '#deploy/features/backup/starrocks/unfinished-backup.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import {
   bucketFor,

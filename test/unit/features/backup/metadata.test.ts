@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { downloadDecrypted, uploadEncrypted } from '#deploy/features/backup/starrocks/encrypted-archive.ts';
+import { downloadDecrypted, uploadEncrypted } from '#deploy/features/backup/bucket/encrypted-archive.ts';
 import { writeMetadataImage } from '#deploy/remote/machine/metadata-image.ts';
 import {
   bucketFor,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
-import { type Backup, markBackupsOfOtherClusters } from '#deploy/features/backup/starrocks/manifest.ts';
+import { type Backup, markBackupsOfOtherClusters } from '#deploy/features/backup/decide/manifest.ts';
 import { parseExternalBackupSource } from '#deploy/remote/repository/external-backups.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import {

@@ -1,11 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
-import {
-  chooseSamplePartitions,
-  isTestRestoreDatabase,
-  type SamplePartition,
-} from '#deploy/features/backup/starrocks/test-restore-data.ts';
+import { chooseSamplePartitions, type SamplePartition } from '#deploy/features/backup/starrocks/test-restore-data.ts';
 import { runTestRestore } from '#deploy/features/backup/test-restore.ts';
+import { isTestRestoreDatabase } from '#deploy/remote/starrocks/databases.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import {
   bucketFor,

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { ClusterSql } from '#deploy/features/backup/starrocks/cluster-sql.ts';
 import { waitForRestore } from '#deploy/features/backup/starrocks/restore-database.ts';
+import { ClusterSql } from '#deploy/remote/starrocks/cluster-sql.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';
 

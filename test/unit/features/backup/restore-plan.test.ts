@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { BackupManifest } from '#deploy/features/backup/starrocks/manifest.ts';
-import { compareRowCountsWithBackup } from '#deploy/features/backup/starrocks/partitions.ts';
+import type { BackupManifest } from '#deploy/features/backup/decide/manifest.ts';
 import {
   originalNameOfRestoredCopy,
   parseRestoreScope,
   planRestoreToOriginalNames,
   resolveRestoreNameConflicts,
-} from '#deploy/features/backup/starrocks/restore-plan.ts';
+} from '#deploy/features/backup/decide/restore-plan.ts';
+import { compareRowCountsWithBackup } from '#deploy/features/backup/starrocks/partitions.ts';
 
 const copied = (...tables: readonly string[]) => ({ snapshot: 's', timestamp: 't', as_of: '', tables });
 const manifest: BackupManifest = {
@@ -23,7 +23,7 @@ const planned = (what: string, present: Readonly<Record<string, readonly string[
   return resolveRestoreNameConflicts(
     part,
     planRestoreToOriginalNames(part, manifest),
-    new Map(Object.entries(present)),
+    new Map(Object.entries(present).map(([name, tables]) => [name, new Map(tables.map(table => [table, 1]))])),
   );
 };
 const plan = (

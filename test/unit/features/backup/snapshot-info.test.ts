@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
-import type { BackupBucket } from '#deploy/features/backup/starrocks/backup-bucket.ts';
-import type { ClusterSql } from '#deploy/features/backup/starrocks/cluster-sql.ts';
+import type { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
+import {
+  type SnapshotInfo,
+  snapshotPartitionVersions,
+  tablesWithGarbledNames,
+} from '#deploy/features/backup/bucket/snapshot-info.ts';
 import {
   compareRowCountsWithBackup,
   PLACEHOLDER_PARTITION_NAME,
   readPartitions,
 } from '#deploy/features/backup/starrocks/partitions.ts';
-import {
-  type SnapshotInfo,
-  snapshotPartitionVersions,
-  tablesWithGarbledNames,
-} from '#deploy/features/backup/starrocks/snapshot-info.ts';
 import { samplePartitionCandidates } from '#deploy/features/backup/starrocks/test-restore-data.ts';
+import type { ClusterSql } from '#deploy/remote/starrocks/cluster-sql.ts';
 
 const part = (id: number, version: number, index = 'orders') => ({
   id,

@@ -1,7 +1,7 @@
 import { backupPeriodSeconds } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
-import { SHOW_PROC_DBS, STATISTICS_DATABASE } from '../../remote/starrocks/replicas.ts';
+import { type Database, listUserDatabases } from '../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../remote/starrocks/running-jobs.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { prepareRun } from '../../run/prepare-run.ts';
@@ -12,13 +12,15 @@ import {
   prepareBackupOrRestoreOptions,
   utcMinuteText,
 } from './backup-or-restore-run.ts';
+import { findSnapshotInfoFile } from './bucket/snapshot-info.ts';
+import {
+  BackupProgressRecord,
+  deleteProgressRecord,
+  isTooOldToResume,
+  type UnfinishedBackup,
+  unfinishedBackups,
+} from './bucket/unfinished-backup.ts';
 import { snapshotCluster } from './cluster-snapshot.ts';
-import { type ClusterDefinitions, readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
-import { beginMetadataBackup } from './fe-metadata.ts';
-import { finalizeBackup, unusedBackupName } from './new-backup.ts';
-import { checkAndPruneBackups } from './retention.ts';
-import { BackupCopier } from './starrocks/copier.ts';
-import { BACKUP_INTERRUPTED_PROBLEM, type FinishedDatabaseCopy } from './starrocks/copy-database.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,
@@ -28,23 +30,19 @@ import {
   type OmittedTableOrDatabase,
   type SelectedDatabases,
   selectionIncludesDatabases,
-} from './starrocks/manifest.ts';
-import { findSnapshotInfoFile } from './starrocks/snapshot-info.ts';
+} from './decide/manifest.ts';
+import { type ClusterDefinitions, readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
+import { beginMetadataBackup } from './fe-metadata.ts';
+import { finalizeBackup, unusedBackupName } from './new-backup.ts';
+import { checkAndPruneBackups } from './retention.ts';
+import { BackupCopier } from './starrocks/copier.ts';
+import { BACKUP_INTERRUPTED_PROBLEM, type FinishedDatabaseCopy } from './starrocks/copy-database.ts';
 import {
   backupFailureHint,
-  type Database,
   databaseBackupFailedError,
   lastBackupJob,
   readDataTableNames,
 } from './starrocks/snapshot-job.ts';
-import { isTestRestoreDatabase } from './starrocks/test-restore-data.ts';
-import {
-  BackupProgressRecord,
-  deleteProgressRecord,
-  isTooOldToResume,
-  type UnfinishedBackup,
-  unfinishedBackups,
-} from './starrocks/unfinished-backup.ts';
 import { cleanUpKilledTestRestores, testRestoreBackup } from './test-restore.ts';
 
 /**
@@ -303,9 +301,7 @@ interface BackupScope {
 /** @throws DeployError E_BACKUP if a person has named a database for this run that the cluster does not have */
 async function readBackupScope({ options, connected: { sql } }: BackupOrRestoreRun): Promise<BackupScope> {
   const chosen = options.databases ?? options.desired.cluster.backup?.databases;
-  const all = (await sql.query(SHOW_PROC_DBS))
-    .map(({ DbId: id = '', DbName: name = '' }) => ({ name, id }))
-    .filter(({ name }) => name !== STATISTICS_DATABASE && !isTestRestoreDatabase(name));
+  const all = await listUserDatabases(sql);
   const withData: Database[] = [];
   for (const database of all) if ((await readDataTableNames(sql, database)).length > 0) withData.push(database);
   const names = withData.map(({ name }) => name);

@@ -1,12 +1,12 @@
 import { DeployError } from '../../base/error.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { unknownWithReason, type World } from '../../planner/world/world.ts';
+import { ClusterSql } from '../../remote/starrocks/cluster-sql.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import { ClusterMachines } from '../../run/cluster-machines.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { openBackupBucket } from './backup-status.ts';
-import type { BackupBucket } from './starrocks/backup-bucket.ts';
-import { ClusterSql } from './starrocks/cluster-sql.ts';
+import type { BackupBucket } from './bucket/backup-bucket.ts';
 
 /** How long SQL statements are retried. A leader election takes up to 50 s, and an FE's restart about as long. */
 const GAP = { limitMs: 120_000, pauseMs: 1000 };

@@ -2,7 +2,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { renderBackupTimeRules } from '#compiler/monitoring/alerts.ts';
 import { DeployError } from '../../base/error.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
-import { type Backup, backupHealth, backupStartTime } from './starrocks/manifest.ts';
+import { type Backup, backupHealth, backupStartTime } from './decide/manifest.ts';
 
 /**
  * Returns the Prometheus rule file that holds the times of the last backups.

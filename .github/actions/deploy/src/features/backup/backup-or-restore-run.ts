@@ -15,15 +15,15 @@ import { newRunState, type RunOptions } from '../../run/run-state.ts';
 import { TaskStepTracker } from '../../run/task-steps.ts';
 import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
 import { BackupConnections } from './backup-connections.ts';
-import { recreateRepository, refuseIfReleaseLogsBucketKeys } from './starrocks/backup-repository.ts';
-import type { JobPollingSettings } from './starrocks/copy-database.ts';
 import {
   type Backup,
   type ClusterIdentity,
   clusterIdentity,
   markBackupsOfOtherClusters,
   repositoryName,
-} from './starrocks/manifest.ts';
+} from './decide/manifest.ts';
+import { recreateRepository, refuseIfReleaseLogsBucketKeys } from './starrocks/backup-repository.ts';
+import type { JobPollingSettings } from './starrocks/copy-database.ts';
 import type { RestoreContext } from './starrocks/restore-database.ts';
 
 /**

@@ -12,15 +12,15 @@ import { unknownWithReason } from '../../planner/world/world.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import type { ClusterMachines } from '../../run/cluster-machines.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';
-import { BackupBucket } from './starrocks/backup-bucket.ts';
-import type { BucketClientOptions } from './starrocks/bucket-client.ts';
+import { BackupBucket } from './bucket/backup-bucket.ts';
+import type { BucketClientOptions } from './bucket/bucket-client.ts';
 import {
   type Backup,
   backupHealth,
   backupStartTime,
   clusterIdentity,
   markBackupsOfOtherClusters,
-} from './starrocks/manifest.ts';
+} from './decide/manifest.ts';
 
 /** Opens the bucket of the backups through the reachable machines. */
 export function openBackupBucket(

@@ -3,14 +3,14 @@ import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError, makeProblem } from '../../base/error.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
+import { checkBackupFolder, checkSnapshotFiles } from './bucket/snapshot-files.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,
   type BackupDamage,
   type BackupManifest,
   type MissingOrChangedFiles,
-} from './starrocks/manifest.ts';
-import { checkBackupFolder, checkSnapshotFiles } from './starrocks/snapshot-files.ts';
+} from './decide/manifest.ts';
 
 /** How many snapshots have their files listed in parallel. */
 const PARALLEL_LISTINGS = 4;

@@ -1,12 +1,12 @@
+import type { ClusterSql } from '../../remote/starrocks/cluster-sql.ts';
 import { propertyList, sqlLiteral, sqlName } from '../../remote/starrocks/quoting.ts';
 import { SqlFailure } from '../../remote/starrocks/sql-failure.ts';
 import type { VolumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import { type BackupOrRestoreRun, utcMinuteText } from './backup-or-restore-run.ts';
+import { type Backup, backupName } from './decide/manifest.ts';
 import { finalizeBackup } from './new-backup.ts';
 import { repositoryProperties } from './starrocks/backup-repository.ts';
-import type { ClusterSql } from './starrocks/cluster-sql.ts';
-import { type Backup, backupName } from './starrocks/manifest.ts';
 
 /**
  * Backs up a shared-data cluster by switching on StarRocks' automatic snapshots of the whole cluster, because BACKUP

@@ -6,10 +6,10 @@ import { readMetadataImage, restoredMetadataFolder, writeMetadataImage } from '.
 import { storageKeysOf } from '../../remote/starrocks/object-storage.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
 import { type BackupOrRestoreRun, utcMinuteText } from './backup-or-restore-run.ts';
+import { type ArchiveLocation, downloadDecrypted, uploadEncrypted } from './bucket/encrypted-archive.ts';
+import { BACKUP_FILE_NAMES, backupStartTime, type SavedFeMetadata } from './decide/manifest.ts';
 import { chooseBackup } from './find-backups.ts';
 import { BACKUP_INTERRUPTED_PROBLEM } from './starrocks/copy-database.ts';
-import { type ArchiveLocation, downloadDecrypted, uploadEncrypted } from './starrocks/encrypted-archive.ts';
-import { BACKUP_FILE_NAMES, backupStartTime, type SavedFeMetadata } from './starrocks/manifest.ts';
 
 /**
  * Returns where the FE metadata goes in the bucket, and its encryption key. The metadata holds password hashes and the

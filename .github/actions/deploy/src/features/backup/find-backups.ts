@@ -13,7 +13,7 @@ import {
   isManifestLost,
   markBackupsOfOtherClusters,
   selectionIncludesDatabases,
-} from './starrocks/manifest.ts';
+} from './decide/manifest.ts';
 
 /** Returns the backups in the bucket, the newest first. One machine must be reachable, but StarRocks need not run. */
 export async function listBackups(input: RunInput, env: ProcessEnvironment): Promise<Backup[]> {

@@ -1,5 +1,6 @@
 import { DeployError } from '../../base/error.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
+import { recordSnapshotFiles } from './bucket/snapshot-files.ts';
 import { checkBackupFiles } from './check-backups.ts';
 import {
   BACKUP_FILE_NAMES,
@@ -8,9 +9,8 @@ import {
   backupName,
   type CopiedDatabase,
   MANIFEST_FORMAT_VERSION,
-} from './starrocks/manifest.ts';
+} from './decide/manifest.ts';
 import type { RowCounts } from './starrocks/partitions.ts';
-import { recordSnapshotFiles } from './starrocks/snapshot-files.ts';
 
 /**
  * Returns a name for a new backup, made from its start time. If the bucket already has a folder of that name, perhaps

@@ -1,6 +1,7 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
+import { readExistingTables } from '../../remote/starrocks/databases.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { ProgressCallback } from '../../run/converge-types.ts';
 import type { RunInput } from '../../run/prepare-run.ts';
@@ -13,28 +14,7 @@ import {
   utcMinuteText,
 } from './backup-or-restore-run.ts';
 import { checkBackupFilesBeforeRestore, markBackupDamaged, suggestAlternativeBackup } from './check-backups.ts';
-import { rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
-import { reenablePartitionExpiryHints } from './definitions/tables-and-views.ts';
-import { fetchMetadata } from './fe-metadata.ts';
-import { chooseBackup } from './find-backups.ts';
-import {
-  databasesWithoutSnapshot,
-  readSavedDefinitions,
-  restoreDefinitions,
-  restoredTableSettings,
-  type SavedDefinitions,
-} from './restore-definitions.ts';
-import { BACKUP_FILE_NAMES, type Backup, backupStartTime, selectionIncludesDatabases } from './starrocks/manifest.ts';
-import type { RowCounts } from './starrocks/partitions.ts';
-import {
-  findEarlierRestore,
-  finishRestore,
-  missingRowsProblems,
-  RESTORE_INTERRUPTED_PROBLEM,
-  type RestoredTables,
-  readExistingTables,
-  restoreDatabase,
-} from './starrocks/restore-database.ts';
+import { BACKUP_FILE_NAMES, type Backup, backupStartTime, selectionIncludesDatabases } from './decide/manifest.ts';
 import {
   originalNameOfRestoredCopy,
   parseRestoreScope,
@@ -46,7 +26,27 @@ import {
   restoreScopeName,
   restoresUnderDifferentName,
   scopeHasDatabase,
-} from './starrocks/restore-plan.ts';
+} from './decide/restore-plan.ts';
+import {
+  databasesWithoutSnapshot,
+  readSavedDefinitions,
+  restoreDefinitions,
+  restoredTableSettings,
+  type SavedDefinitions,
+} from './definitions/restore-definitions.ts';
+import { rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
+import { reenablePartitionExpiryHints } from './definitions/tables-and-views.ts';
+import { fetchMetadata } from './fe-metadata.ts';
+import { chooseBackup } from './find-backups.ts';
+import type { RowCounts } from './starrocks/partitions.ts';
+import {
+  findEarlierRestore,
+  finishRestore,
+  missingRowsProblems,
+  RESTORE_INTERRUPTED_PROBLEM,
+  type RestoredTables,
+  restoreDatabase,
+} from './starrocks/restore-database.ts';
 import { swapRestoredTable } from './swap-table.ts';
 import { isRestoreVerified, recordTestRestore } from './test-restore.ts';
 

@@ -3,6 +3,7 @@ import { DeployError } from '../../base/error.ts';
 import { countRunningBackups, isJobRunning } from '../../remote/starrocks/running-jobs.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
+import { filesOfResumableBackups } from './bucket/unfinished-backup.ts';
 import { checkBackupFiles } from './check-backups.ts';
 import {
   type Backup,
@@ -12,9 +13,8 @@ import {
   markBackupsOfOtherClusters,
   selectionIncludesDatabases,
   snapshotNamesOf,
-} from './starrocks/manifest.ts';
+} from './decide/manifest.ts';
 import { snapshotStartTime } from './starrocks/snapshot-job.ts';
-import { filesOfResumableBackups } from './starrocks/unfinished-backup.ts';
 
 /**
  * Ends a backup run: checks the files of the backups to keep, deletes the other backups and the files of failed runs,

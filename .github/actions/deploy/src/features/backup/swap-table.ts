@@ -1,9 +1,11 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
+import type { ClusterSql } from '../../remote/starrocks/cluster-sql.ts';
 import { sqlName } from '../../remote/starrocks/quoting.ts';
 import { SHOW_PROC_DBS, showTablesStatement } from '../../remote/starrocks/replicas.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
+import { parseRestoreScope, RESTORED_SUFFIX } from './decide/restore-plan.ts';
 import { readAccounts } from './definitions/accounts.ts';
 import { grantStatement, isGrantOnTable } from './definitions/grants.ts';
 import { executeSqlChanges, rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
@@ -14,9 +16,7 @@ import {
   type TableSettings,
   tableSettingChanges,
 } from './definitions/tables-and-views.ts';
-import type { ClusterSql } from './starrocks/cluster-sql.ts';
 import { countRowsStatement } from './starrocks/partitions.ts';
-import { parseRestoreScope, RESTORED_SUFFIX } from './starrocks/restore-plan.ts';
 
 /**
  * Replaces a table with its restored copy, which gets the same grants. Deletes nothing.

@@ -11,8 +11,8 @@ import {
   prepareBackupOrRestoreOptions,
 } from './backup-or-restore-run.ts';
 import { checkBackupFiles, checkBackupFilesBeforeRestore, markBackupDamaged } from './check-backups.ts';
+import { BACKUP_FILE_NAMES, type Backup, type BackupManifest } from './decide/manifest.ts';
 import { chooseBackup } from './find-backups.ts';
-import { BACKUP_FILE_NAMES, type Backup, type BackupManifest } from './starrocks/manifest.ts';
 import {
   isRowCountStillValid,
   type PartitionRowCount,

@@ -1,6 +1,6 @@
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
-import type { ClusterSql } from '../starrocks/cluster-sql.ts';
 import {
   type Grant,
   type Grantee,

@@ -1,8 +1,8 @@
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
+import { readExistingTables } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import { parseDataTables, SHOW_PROC_DBS, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
-import type { ClusterSql } from '../starrocks/cluster-sql.ts';
-import { readExistingTables } from '../starrocks/restore-database.ts';
 import {
   type Accounts,
   defaultRolesStatement,
@@ -76,7 +76,7 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
   views: async ({ views }, { sql, backends }) => {
     const present = await readExistingTables(sql);
     return views
-      .filter(view => !hasHiddenPassword(view) && present.get(view.database)?.includes(view.table) !== true)
+      .filter(view => !hasHiddenPassword(view) && present.get(view.database)?.has(view.table) !== true)
       .map(view => createViewSqlChange(view, backends));
   },
   grants: async (wanted, { sql }) => missingGrantChanges(wanted.accounts, await presentAccounts(wanted, sql)),

@@ -1,12 +1,7 @@
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
+import { listUserDatabases } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
-import {
-  parseDataTables,
-  SHOW_PROC_DBS,
-  STATISTICS_DATABASE,
-  showTablesStatement,
-} from '../../../remote/starrocks/replicas.ts';
-import type { ClusterSql } from '../starrocks/cluster-sql.ts';
-import { isTestRestoreDatabase } from '../starrocks/test-restore-data.ts';
+import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
 import { type Grant, isGrantOnTable } from './grants.ts';
 import { filterClassifiersByDatabase, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
@@ -94,9 +89,6 @@ export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>):
   return { accounts, habits: known, groups, variables, databases, tables, views, loads, notKept, untold };
 }
 
-const isOfStarRocks = (database: string): boolean =>
-  [STATISTICS_DATABASE, 'information_schema', 'sys'].includes(database);
-
 async function readObjects(
   sql: Queryable,
   attempt: Attempt,
@@ -104,8 +96,7 @@ async function readObjects(
   const databases: string[] = [];
   const tables: TableSettings[] = [];
   const views = new Map<number, ViewDefinition>();
-  for (const { DbId: id = '', DbName: database = '' } of await sql.query(SHOW_PROC_DBS)) {
-    if (isOfStarRocks(database) || isTestRestoreDatabase(database)) continue;
+  for (const { id, name: database } of await listUserDatabases(sql)) {
     databases.push(database);
     const about = (table: string): NameOnlyObject => ({ what: `definition of ${database}.${table}`, database });
     const rows = await attempt({ what: `views of ${database}`, database }, [], () =>

@@ -1,5 +1,5 @@
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { bareStarRocksErrorText, isTransientFault, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import type { ClusterSql } from '../starrocks/cluster-sql.ts';
 
 export type Queryable = Pick<ClusterSql, 'query'>;
 

@@ -5,11 +5,11 @@ import {
   seriesOf,
 } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../../base/error.ts';
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { usesMachineCredentials } from '../../../remote/starrocks/object-storage.ts';
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { type VolumeSettings, withEndpointScheme } from '../../../remote/starrocks/storage-volume.ts';
-import type { ClusterSql } from './cluster-sql.ts';
 
 /**
  * Returns the properties that StarRocks needs to reach the bucket.

@@ -1,6 +1,8 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
+import type { Database } from '../../../remote/starrocks/databases.ts';
+import type { BackupProgressRecord } from '../bucket/unfinished-backup.ts';
 import {
   BACKUP_INTERRUPTED_PROBLEM,
   BUCKET_ACCESS_HINT,
@@ -10,8 +12,6 @@ import {
   waitForNextPoll,
 } from './copy-database.ts';
 import { readPartitions } from './partitions.ts';
-import type { Database } from './snapshot-job.ts';
-import type { BackupProgressRecord } from './unfinished-backup.ts';
 
 /**
  * Runs the BACKUP jobs of several databases. All jobs are started together, so that their snapshots are of nearly the

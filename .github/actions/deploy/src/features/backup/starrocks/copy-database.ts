@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, type Problem } from '../../../base/error.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
+import type { Database } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import type { BackupBucket } from './backup-bucket.ts';
-import type { ClusterSql } from './cluster-sql.ts';
-import type { CopiedDatabase, OmittedTableOrDatabase } from './manifest.ts';
+import type { BackupBucket } from '../bucket/backup-bucket.ts';
+import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from '../bucket/snapshot-info.ts';
+import type { CopiedDatabase, OmittedTableOrDatabase } from '../decide/manifest.ts';
 import { countPartitionRows, type RowCounts, stillValidRowCounts } from './partitions.ts';
-import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from './snapshot-info.ts';
 import {
   beginSnapshot,
-  type Database,
   databaseBackupFailedError,
   type ExcludedTables,
   jobProgress,

@@ -1,6 +1,6 @@
 import { parseStarRocksByteSize } from '../../../planner/world/gates.ts';
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
-import type { ClusterSql } from './cluster-sql.ts';
 
 /** Identifies one state of a partition's rows. */
 export interface PartitionVersion {

@@ -1,17 +1,18 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, makeProblem, type Problem } from '../../../base/error.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
+import { type ExistingTables, readExistingTables } from '../../../remote/starrocks/databases.ts';
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
-import { SHOW_PROC_DBS, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import { executeSqlChanges, type Queryable, type RejectedSqlChange } from '../definitions/sql-changes.ts';
+import { type RestorePlan, type RestoreScope, withRestoredSuffix } from '../decide/restore-plan.ts';
+import { executeSqlChanges, type RejectedSqlChange } from '../definitions/sql-changes.ts';
 import {
   changesToDisablePartitionExpiry,
   type PartitionExpiry,
   readPartitionExpiry,
 } from '../definitions/tables-and-views.ts';
-import type { ClusterSql } from './cluster-sql.ts';
 import { type BackupOrRestoreJobContext, waitForNextPoll } from './copy-database.ts';
 import {
   compareRowCountsWithBackup,
@@ -20,7 +21,6 @@ import {
   type RowCounts,
   readPartitions,
 } from './partitions.ts';
-import { type ExistingTables, type RestorePlan, type RestoreScope, withRestoredSuffix } from './restore-plan.ts';
 import {
   BACKUP_JOB_TIMEOUT_SECONDS,
   jobProgress,
@@ -61,7 +61,7 @@ export async function restoreDatabase(
     await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(plan.to)}`);
     // Check again that the target names are free: hours may have passed since planning, and RESTORE overwrites existing
     // tables.
-    const there = (await readExistingTables(sql)).get(plan.to) ?? [];
+    const there = [...((await readExistingTables(sql, plan.to)).get(plan.to)?.keys() ?? [])];
     const taken = plan.isWhole ? there : plan.tables.map(table => table.to).filter(name => there.includes(name));
     if (taken[0] !== undefined) throw notRestoredError(plan, `somebody has made ${plan.to}.${taken[0]} meanwhile`);
     await sql.query(restoreStatement(plan, to));
@@ -91,19 +91,6 @@ export async function finishRestore(plan: RestorePlan, counts: RowCounts, to: Re
     return [name, compareRowCountsWithBackup({ name: from, before: counts[from] ?? {} }, now)] as const;
   });
   return { tables: new Map(tables), ...expiry };
-}
-
-/** Returns all tables and views of all databases. RESTORE would overwrite any of them. */
-export async function readExistingTables(sql: Queryable): Promise<ExistingTables> {
-  const found = new Map<string, readonly string[]>();
-  for (const { DbId: id = '', DbName: name = '' } of await sql.query(SHOW_PROC_DBS)) {
-    const rows = await sql.query(showTablesStatement(id));
-    found.set(
-      name,
-      rows.map(({ TableName: table = '' }) => table),
-    );
-  }
-  return found;
 }
 
 function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreContext): string {
@@ -280,8 +267,8 @@ async function isBegun(
   const { Label: label, State: state } = (await lastRestoreJob(sql, plan.to)) ?? {};
   if (label !== plan.snapshot || state === 'CANCELLED') return false;
   // A restore job that has just started has created no table yet, so there are no tables to compare.
-  if (state === 'PENDING' && there.length === 0) return part.kind !== 'table';
-  if (!plan.tables.every(({ to }) => there.includes(to))) return false;
+  if (state === 'PENDING' && there.size === 0) return part.kind !== 'table';
+  if (!plan.tables.every(({ to }) => there.has(to))) return false;
   const partitions = await readPartitions(sql, plan.to);
   const compared = plan.tables.flatMap(({ from, to }) =>
     Object.entries(counts[from] ?? {}).map(([name, [version, , ids]]) => {

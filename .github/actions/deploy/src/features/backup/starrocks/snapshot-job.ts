@@ -1,17 +1,12 @@
 import { DeployError } from '../../../base/error.ts';
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
+import type { Database } from '../../../remote/starrocks/databases.ts';
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import type { ClusterSql } from './cluster-sql.ts';
-import type { OmittedTableOrDatabase } from './manifest.ts';
+import type { OmittedTableOrDatabase } from '../decide/manifest.ts';
 import type { RowCounts } from './partitions.ts';
-
-export interface Database {
-  readonly name: string;
-  /** The id in SHOW PROC '/dbs'. */
-  readonly id: string;
-}
 
 /** The timeout of backup and restore jobs. StarRocks' default of one day is too short for a large database. */
 export const BACKUP_JOB_TIMEOUT_SECONDS = 3 * 86_400;

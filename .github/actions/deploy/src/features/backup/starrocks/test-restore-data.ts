@@ -1,14 +1,14 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../../base/error.ts';
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
+import { isTestRestoreDatabase, readExistingTables } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import type { BackupBucket } from './backup-bucket.ts';
-import type { ClusterSql } from './cluster-sql.ts';
-import type { BackupManifest } from './manifest.ts';
+import type { BackupBucket } from '../bucket/backup-bucket.ts';
+import type { BackupManifest } from '../decide/manifest.ts';
 import { isRowCountStillValid, type RowCounts, readPartitions } from './partitions.ts';
-import { readExistingTables } from './restore-database.ts';
 
 /** A partition that a test restore can use as a sample, because the backup recorded its row count. */
 export interface SamplePartition {
@@ -190,9 +190,6 @@ interface ProofRecord {
 const FOLDER = 'proofs/';
 const recordName = (database: string): string => `${FOLDER}${database}.json`;
 
-/** Whether this is the temporary database of a test restore. No user would choose such a name. */
-export const isTestRestoreDatabase = (name: string): boolean => /^backup_proof_[0-9a-f]{24}$/.test(name);
-
 /**
  * Runs `work` in a new temporary database, then drops `tables` and the database.
  * @returns the result, and in `left` the reason why the database could not be dropped, or null
@@ -277,14 +274,14 @@ async function dropProofDatabase(
   { sql, bucket }: ProofContext,
 ): Promise<string | null> {
   const name = sqlName(database);
-  const present = async () => (await readExistingTables(sql)).get(database);
+  const present = async () => (await readExistingTables(sql, database)).get(database);
   try {
     const there = await present();
     if (there !== undefined) {
       const [job] = await sql.query(`SHOW RESTORE FROM ${name}`);
       if (job !== undefined && isJobRunning(job)) await sql.query(`CANCEL RESTORE FROM ${name}`);
       for (const table of tables) await sql.query(`DROP TABLE IF EXISTS ${name}.${sqlName(table)} FORCE`);
-      const others = (await present()) ?? [];
+      const others = [...((await present())?.keys() ?? [])];
       if (others.length > 0) return `The database ${database} stays, because somebody has made ${others[0]} in it.`;
       // Drop the database without FORCE, so that a table that somebody is just creating in it can be recovered.
       await sql.query(`DROP DATABASE IF EXISTS ${name}`);

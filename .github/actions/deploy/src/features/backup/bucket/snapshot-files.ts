@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { DeployError } from '../../../base/error.ts';
+import type { BackupManifest, MissingOrChangedFiles, SnapshotFileList, StoredObject } from '../decide/manifest.ts';
+import type { RowCounts } from '../starrocks/partitions.ts';
 import type { BackupBucket } from './backup-bucket.ts';
-import type { BackupManifest, MissingOrChangedFiles, SnapshotFileList, StoredObject } from './manifest.ts';
-import type { RowCounts } from './partitions.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts';
 
 /** Identifies a StarRocks snapshot in the bucket, and the backup in whose folder the list of its files is stored. */

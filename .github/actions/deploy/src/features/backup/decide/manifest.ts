@@ -1,6 +1,6 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import type { FrontendRow, World } from '../../../planner/world/world.ts';
-import type { EncryptedArchive } from './encrypted-archive.ts';
+import type { EncryptedArchive } from '../bucket/encrypted-archive.ts';
 
 /** An image (checkpoint) of the FE metadata that a backup holds as an encrypted archive. */
 export interface SavedFeMetadata extends EncryptedArchive {

@@ -1,11 +1,11 @@
-import { DeployError, nullOnDeployError } from '../../../base/error.ts';
-import type { SqlConnection } from '../../../remote/starrocks/client.ts';
-import { type FeQueryOptions, type MachineRoute, sqlAccessToFe } from '../../../remote/starrocks/cluster-state.ts';
-import { isPasswordError, logInToFe } from '../../../remote/starrocks/login.ts';
-import { connectToFirstReachable, type RetryPolicy } from '../../../remote/starrocks/retry.ts';
-import type { SqlRow } from '../../../remote/starrocks/rows.ts';
-import { isTransientFailure, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import { SqlSession } from '../../../remote/starrocks/sql-session.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import type { SqlConnection } from './client.ts';
+import { type FeQueryOptions, type MachineRoute, sqlAccessToFe } from './cluster-state.ts';
+import { isPasswordError, logInToFe } from './login.ts';
+import { connectToFirstReachable, type RetryPolicy } from './retry.ts';
+import type { SqlRow } from './rows.ts';
+import { isTransientFailure, SqlFailure } from './sql-failure.ts';
+import { SqlSession } from './sql-session.ts';
 
 interface Options extends FeQueryOptions {
   /** Returns the FEs whose machines are currently reachable over SSH. */

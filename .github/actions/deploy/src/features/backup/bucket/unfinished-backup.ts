@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { DeployError } from '../../../base/error.ts';
+import { backupStartTime, isBackupName, type SelectedDatabases } from '../decide/manifest.ts';
+import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../starrocks/snapshot-job.ts';
 import type { BackupBucket } from './backup-bucket.ts';
-import { backupStartTime, isBackupName, type SelectedDatabases } from './manifest.ts';
-import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from './snapshot-job.ts';
 
 /** A record in the bucket about a backup that is not complete yet. The next run uses it to resume that backup. */
 export interface UnfinishedBackup {

@@ -1,10 +1,8 @@
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 import { DeployError } from '../../../base/error.ts';
+import type { ExistingTables } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { BackupManifest, CopiedDatabase } from './manifest.ts';
-
-/** The names of all tables and views that the cluster has now, by database. */
-export type ExistingTables = ReadonlyMap<string, readonly string[]>;
 
 /** A table's name in the backup, and the name that it is restored under. */
 interface RestoredTable {
@@ -126,7 +124,7 @@ export function resolveRestoreNameConflicts(
   present: ExistingTables,
 ): RestorePlan[] {
   const takenIn = ({ to, tables }: RestorePlan): string | undefined => {
-    const there = present.get(to) ?? [];
+    const there = [...(present.get(to)?.keys() ?? [])];
     if (part.kind !== 'table') return there.length > 0 ? to : undefined;
     return tables.filter(table => there.includes(table.to)).map(table => `${to}.${table.to}`)[0];
   };
@@ -156,7 +154,7 @@ export function recycleBinAdvice(part: RestoreScope, present: ExistingTables): s
   if (part.kind === 'all') return null;
   const tables = present.get(part.database);
   const isTable = part.kind === 'table' && tables !== undefined;
-  if (isTable ? tables.includes(part.table) : tables !== undefined) return null;
+  if (isTable ? tables.has(part.table) : tables !== undefined) return null;
   const names = isTable ? [part.database, part.table] : [part.database];
   return `If ${names.join('.')} was dropped in the last day, StarRocks still has it, with its newest rows and its grants. First try this, which needs the name to be free: RECOVER ${isTable ? 'TABLE' : 'DATABASE'} ${sqlName(...names)};`;
 }

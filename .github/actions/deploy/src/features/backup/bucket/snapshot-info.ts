@@ -1,5 +1,5 @@
+import { combineSubPartitionVersions, type PartitionVersion } from '../starrocks/partitions.ts';
 import type { BackupBucket } from './backup-bucket.ts';
-import { combineSubPartitionVersions, type PartitionVersion } from './partitions.ts';
 
 type ByName<T> = Readonly<Record<string, T>>;
 

@@ -1,6 +1,5 @@
 import { Semaphore } from '../../../base/async-limits.ts';
 import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
-import { BucketClient, type BucketClientOptions } from './bucket-client.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,
@@ -14,7 +13,8 @@ import {
   repositoryName,
   type StoredObject,
   snapshotNamesOf,
-} from './manifest.ts';
+} from '../decide/manifest.ts';
+import { BucketClient, type BucketClientOptions } from './bucket-client.ts';
 
 /** How many backups have their manifests read in parallel. */
 const PARALLEL_READS = 8;

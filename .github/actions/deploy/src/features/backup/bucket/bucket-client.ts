@@ -16,7 +16,7 @@ import {
   withStorageService,
 } from '../../../remote/starrocks/object-storage.ts';
 import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
-import type { StoredObject } from './manifest.ts';
+import type { StoredObject } from '../decide/manifest.ts';
 
 export interface BucketClientOptions {
   /** The machines that are reachable now. Requests go through them, because the bucket may be open only to them. */

@@ -1,30 +1,25 @@
-import { splitStatements } from '../../remote/starrocks/split-statements.ts';
-import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
-import { LOCKED_PASSWORD_HASH } from './definitions/accounts.ts';
-import { applyDefinitions, passwordResetNeededNotes } from './definitions/apply-definitions.ts';
-import {
-  type ClusterDefinitions,
-  definitionsOfCluster,
-  definitionsOfDatabase,
-  definitionsOfTable,
-  NO_DEFINITIONS,
-} from './definitions/definitions.ts';
-import {
-  executeSqlChanges,
-  type Queryable,
-  rejectedSqlChangeMessage,
-  type SqlChange,
-} from './definitions/sql-changes.ts';
-import type { TableSettings } from './definitions/tables-and-views.ts';
-import { BACKUP_FILE_NAMES, type BackupManifest } from './starrocks/manifest.ts';
-import { readExistingTables } from './starrocks/restore-database.ts';
+import { readExistingTables } from '../../../remote/starrocks/databases.ts';
+import { splitStatements } from '../../../remote/starrocks/split-statements.ts';
+import type { BackupOrRestoreRun } from '../backup-or-restore-run.ts';
+import { BACKUP_FILE_NAMES, type BackupManifest } from '../decide/manifest.ts';
 import {
   type RestorePlan,
   type RestoreScope,
   restoreScopeName,
   restoresUnderDifferentName,
   scopeHasDatabase,
-} from './starrocks/restore-plan.ts';
+} from '../decide/restore-plan.ts';
+import { LOCKED_PASSWORD_HASH } from './accounts.ts';
+import { applyDefinitions, passwordResetNeededNotes } from './apply-definitions.ts';
+import {
+  type ClusterDefinitions,
+  definitionsOfCluster,
+  definitionsOfDatabase,
+  definitionsOfTable,
+  NO_DEFINITIONS,
+} from './definitions.ts';
+import { executeSqlChanges, type Queryable, rejectedSqlChangeMessage, type SqlChange } from './sql-changes.ts';
+import type { TableSettings } from './tables-and-views.ts';
 
 /** The users, grants, views and settings that a backup keeps beside its data snapshots. */
 export interface SavedDefinitions {
@@ -127,7 +122,8 @@ async function definitionsToRestore(
   if (plans.some(restoresUnderDifferentName))
     return { ...NO_DEFINITIONS, tables: plans.flatMap(plan => restoredTableSettings(kept, plan)) };
   if (part.kind === 'database') return definitionsOfDatabase(definitions, part.database);
-  return definitionsOfTable(definitions, part, (await readExistingTables(run.connected.sql)).get(part.database) ?? []);
+  const present = await readExistingTables(run.connected.sql, part.database);
+  return definitionsOfTable(definitions, part, [...(present.get(part.database)?.keys() ?? [])]);
 }
 
 /**
