@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { logInOverStream } from '#deploy/remote/starrocks/client.ts';
-import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
+import { isTransientFailure, SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
 import { type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
 
@@ -66,6 +66,26 @@ test.each([
       message: 'The answer to ADMIN SHOW REPLICA STATUS FROM a.b has a row with fewer values than columns.',
     },
   });
+  sql.close();
+});
+
+test('a text of several statements is not sent, and not worth another attempt', async () => {
+  const sql = await session();
+  const error = await failureOf(sql.query('CREATE VIEW v (`x`) AS SELECT 1; CREATE DATABASE marker'));
+  expect([error.fault, isTransientFailure(error)]).toEqual(['several-statements', false]);
+  await sql.query(`SELECT ';';`);
+  expect(fe.statements).toEqual([`SELECT ';';`]);
+  sql.close();
+});
+
+test('an answer with several results is refused, and the connection lives on', async () => {
+  fe.answer = () => 'two results';
+  const sql = await session();
+  await expect(sql.query('SELECT 1')).rejects.toMatchObject({
+    problem: { code: 'E_SQL_COLUMNS', message: 'The answer to SELECT 1 has several results.' },
+  });
+  fe.answer = () => [{ 2: '2' }];
+  expect(await sql.query('SELECT 2')).toEqual([{ 2: '2' }]);
   sql.close();
 });
 

@@ -9,6 +9,8 @@ export type Answer =
   | 'ok'
   | 'hang'
   | 'cut'
+  /** A result without rows, and then one with a row. */
+  | 'two results'
   | { readonly error: string; readonly code?: number }
   | readonly SqlRow[]
   /** Rows as they are sent, also with fewer values than columns. */
@@ -31,7 +33,7 @@ export interface FakeFe {
 
 interface ServerSide extends Connection {
   readonly stream: Socket;
-  writeOk(): void;
+  writeOk(status?: { readonly serverStatus: number }): void;
   writeColumns(columns: readonly object[]): void;
   writeTextRow(values: readonly string[]): void;
   handlePacket(packet?: { readonly sequenceId: number }): void;
@@ -46,6 +48,8 @@ interface AuthRequest {
 
 /** PROTOCOL_41, CONNECT_WITH_DB, SECURE_CONNECTION, PLUGIN_AUTH, LONG_FLAG: as StarRocks' handshake announces. */
 const capabilities = 0x200 | 0x8 | 0x8000 | 0x80000 | 0x4;
+
+const MORE_RESULTS_EXIST = 0x8;
 
 const sha1 = (...parts: readonly Buffer[]): Buffer => createHash('sha1').update(Buffer.concat(parts)).digest();
 
@@ -119,7 +123,10 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
 function respond(side: ServerSide, answer: Answer): void {
   if (answer === 'cut') side.stream.destroy();
   else if (answer === 'ok') side.writeOk();
-  else if (answer !== 'hang' && 'error' in answer)
+  else if (answer === 'two results') {
+    side.writeOk({ serverStatus: MORE_RESULTS_EXIST });
+    respond(side, [{ 1: '1' }]);
+  } else if (answer !== 'hang' && 'error' in answer)
     side.writeError({ message: answer.error, code: answer.code ?? 1064 });
   else if (answer !== 'hang' && 'sent' in answer) {
     side.writeColumns(columns(answer.columns));

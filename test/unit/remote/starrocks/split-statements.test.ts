@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { splitStatements } from '#deploy/remote/starrocks/split-statements.ts';
+import { isSingleStatement, splitStatements } from '#deploy/remote/starrocks/split-statements.ts';
 
 const sqlOf = (text: string): string[] => splitStatements(text).statements.map(({ sql }) => sql);
 
@@ -39,5 +39,37 @@ describe('what a person types', () => {
   it('may hold a text of any length', () => {
     const long = `INSERT INTO t VALUES ('${"x''".repeat(500_000)}')`;
     expect(sqlOf(`${long};${long};`)).toEqual([long, long]);
+  });
+});
+
+describe('a text that the program sends', () => {
+  it.each([
+    'SELECT 1',
+    'SELECT 1;\n',
+    `SELECT ';', "a"";", \`a\`\`;b\`, 'it''s; \\'; ';`,
+    `SELECT '#;', '$$;', '\\\\G;'`,
+    'SELECT 1 -- one; two',
+    `SELECT /*+ SET_VAR(a = ';') */ /* it's; */ 1`,
+    'SELECT a$$b # no semicolon, so no second statement',
+  ])('is one statement: %s', text => {
+    expect(isSingleStatement(text)).toBe(true);
+  });
+
+  it.each([
+    ['a semicolon between statements', 'SELECT 1; DROP USER a;'],
+    ['a backquote in a name', 'CREATE VIEW v (`x`) AS SELECT 1; DROP USER a; CREATE VIEW w (`y`) AS SELECT 1'],
+    ['a backslash before a backquote', 'SELECT `a\\`; DROP USER a; SELECT `b`'],
+    ['an escaped backslash', `SELECT 'a\\\\'; DROP USER a; SELECT ''`],
+    ['a # that is no comment to StarRocks', 'SELECT 1 # ; DROP USER a'],
+    ['a quote after a #', `SELECT 1 # '\n'; DROP USER a; -- '`],
+    ['a comment that ends at a carriage return', 'SELECT 1 -- a\r; DROP USER a'],
+    ['a quote in a comment', `SELECT 1 /* ' */; DROP USER a /* ' */`],
+    ['a quote in a hint', `SELECT /*+ ' */ 1; DROP USER a -- '`],
+    ['a quote in a function body', `SELECT 1.5$$'$$; DROP USER a -- '`],
+    ['a function body, which is a name to older releases', 'SELECT 1 $$; DROP USER a; SELECT 1 $$'],
+    ['an unclosed quote', `SELECT 'a''; DROP USER a`],
+    ['an unclosed comment', 'SELECT 1 /* ; DROP USER a'],
+  ])('may be several with %s', (_, text) => {
+    expect(isSingleStatement(text)).toBe(false);
   });
 });

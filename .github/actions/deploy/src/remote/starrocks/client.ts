@@ -3,6 +3,7 @@ import { type Connection, createConnection, type Query } from 'mysql2';
 import { withDeadline } from '../../base/async-limits.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 import { type SqlRow, unreadableAnswerError } from './rows.ts';
+import { isSingleStatement } from './split-statements.ts';
 import { classifySqlError, SqlFailure } from './sql-failure.ts';
 
 export interface SqlCredentials {
@@ -18,7 +19,8 @@ export interface SqlCredentials {
 /** A logged-in connection to one FE. */
 export interface SqlConnection {
   /**
-   * Returns the rows as text, with the columns in their order; no rows for a statement that has none.
+   * Returns the rows as text, with the columns in their order; no rows for a statement that has none. Sends nothing if
+   * StarRocks could read several statements in `sql`.
    * @throws SqlFailure; a connection that timed out or was cut stays closed
    */
   query(sql: string): Promise<SqlRow[]>;
@@ -56,17 +58,24 @@ const asText = (field: { string(): string | null }): string => field.string() ??
 
 function queryRows(connection: Connection, sql: string, asker: ErrorContext): Promise<SqlRow[]> {
   return new Promise((resolve, reject) => {
+    // Do not quote the text: it may hold a secret that only the caller knows.
+    if (!isSingleStatement(sql))
+      throw new SqlFailure(
+        'several-statements',
+        'A statement was not sent, because StarRocks could read it as several.',
+      );
+    const unreadable = (what: string) => reject(unreadableAnswerError(redactText(sql, asker.secrets), what));
     let isShort = false;
     const query = connection.query({ sql, rowsAsArray: true, typeCast: asText }, (error, rows, fields) => {
       if (isShort || error?.message.startsWith(SHORT_ROW_MESSAGE)) {
         // Drop the connection: after a row with too few values, mysql2 may misread the rest of the answer.
         connection.destroy();
-        return reject(
-          unreadableAnswerError(redactText(sql, asker.secrets), 'has a row with fewer values than columns'),
-        );
+        return unreadable('has a row with fewer values than columns');
       }
       if (error !== null) return reject(toSqlFailure(error, asker));
       if (!Array.isArray(rows) || !Array.isArray(fields)) return resolve([]);
+      // For several results, mysql2 gives a list with the columns of each.
+      if (fields.some(field => field?.name === undefined)) return unreadable('has several results');
       const names = fields.map(field => field.name);
       const values = rows as unknown as readonly (readonly string[])[];
       resolve(values.map(row => Object.fromEntries(names.map((name, at) => [name, row[at] ?? 'NULL']))));

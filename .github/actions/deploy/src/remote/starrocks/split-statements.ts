@@ -58,6 +58,21 @@ export function splitStatements(text: string): SplitSqlResult {
   return { statements, rest: isEmpty && !/\/\*/.test(text.slice(begin)) ? '' : text.slice(begin) };
 }
 
+/**
+ * Whether StarRocks reads at most one statement in a text that is sent as it is. An FE runs every statement of a query,
+ * whatever the client has asked for at the login (ConnectProcessor.java). No `sql_mode` changes where a statement ends.
+ *
+ * A semicolon is safe at the very end, and in quotes or a comment. It is not if the text also has something that lexers
+ * read differently: a `$$`, which only some releases know, a `#` or `\G`, which only clients know, or an unclosed token.
+ */
+export function isSingleStatement(text: string): boolean {
+  const body = text.trimEnd().replace(/;$/, '');
+  if (!body.includes(';')) return true;
+  // The line break ends a last comment. Only an unclosed token can swallow the mark after it.
+  const parts = Array.from(`${body}\n.`.matchAll(PART), ([part]) => part);
+  return parts.at(-1) === '.' && parts.every(part => /^(['"`]|--|\/\*)/.test(part) || !/[;#\\]|\$\$/.test(part));
+}
+
 /** For SQL text that ends inside a quote, comment or function body, returns the opening delimiter and its offset. */
 export function findUnclosedQuoteOrComment(text: string): { readonly sign: string; readonly index: number } {
   let index = 0;

@@ -18,6 +18,8 @@ export type SqlFailureKind =
   | 'no-leader'
   | 'timeout'
   | 'closed'
+  /** The text was not sent, because StarRocks could read several statements in it. */
+  | 'several-statements'
   | 'refused';
 
 /**
@@ -76,6 +78,10 @@ const ADVICE_BY_FAULT: Record<SqlFailureKind, Pick<Problem, 'code' | 'hint'>> = 
     hint: 'SHOW hangs while there is no leader: check that more than half of the followers run, or raise timeouts.query.',
   },
   closed: { code: 'E_SQL_CLOSED', hint: 'Read the log of that FE, then run again.' },
+  'several-statements': {
+    code: 'E_SQL_REFUSED',
+    hint: 'Look for a quote or a semicolon in the names and definitions that this run has read from StarRocks.',
+  },
   refused: { code: 'E_SQL_REFUSED', hint: 'Fix the error that StarRocks reports, and run again.' },
 };
 
