@@ -1,7 +1,8 @@
 import type { BackupSettings } from '../contract/cluster-json.ts';
+import { declaredScheme, isAwsEndpoint } from '../contract/s3-endpoint.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
-import { applyDefaults } from '../schema/settings.ts';
+import { applyDefaults, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
 import {
   BAD_PATH_SEGMENT_MESSAGE,
   checkBucketSettings,
@@ -40,8 +41,10 @@ export function checkBackupSettings({ backup }: UnvalidatedCluster): ClusterYaml
   if (hasDotOrEmptyPathSegment(value)) return refuse(BAD_PATH_SEGMENT_MESSAGE, 'Write the plain path in the bucket.');
   // Look for the bucket's keys only under `secrets`: a backup reads them from the environment, never from `properties`.
   const secrets = { ...backup, properties: [] };
+  const malformed = checkBucketSettings(backup, 'A backup');
   return [
-    ...checkBucketSettings(backup, 'A backup'),
+    // The hint of `checkScheme` quotes the endpoint, so it must be well-formed and hold no login.
+    ...(malformed.length > 0 ? malformed : checkScheme(backup.properties)),
     ...(hasRegionOrEndpoint(backup) ? [] : refuse(...NO_REGION_OR_ENDPOINT)),
     ...(hasS3Keys(secrets)
       ? []
@@ -50,4 +53,18 @@ export function checkBackupSettings({ backup }: UnvalidatedCluster): ClusterYaml
           'Name the variables with the keys: `secrets: { aws.s3.access_key: BACKUP_ACCESS_KEY, aws.s3.secret_key: BACKUP_SECRET_KEY }`.',
         )),
   ];
+}
+
+/**
+ * Refuses an endpoint that does not say whether backups are encrypted on their way. Up to 0.4.0 it meant plain HTTP,
+ * and now it means TLS, so a server without TLS would stop getting backups. AWS always has TLS.
+ */
+function checkScheme(properties: ConfLines): ClusterYamlFinding[] {
+  const line = properties.find(({ name }) => name === 'aws.s3.endpoint');
+  if (line === undefined || declaredScheme(confLinesAsRecord(properties)) !== undefined) return [];
+  const endpoint = confValueText(line.value);
+  if (endpoint === '' || isAwsEndpoint(endpoint)) return [];
+  const message = 'The endpoint does not say whether backups are encrypted on their way to the bucket.';
+  const hint = `Write \`aws.s3.endpoint: "https://${endpoint}"\`. For a server without TLS, write \`aws.s3.endpoint: "http://${endpoint}"\`.`;
+  return [{ code: 'E_BACKUP', at: line.value.at, message, hint }];
 }

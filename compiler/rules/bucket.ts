@@ -1,4 +1,5 @@
 import { isIpv4 } from '../contract/address.ts';
+import { AWS_REGION, isAwsEndpoint } from '../contract/s3-endpoint.ts';
 import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
@@ -168,12 +169,10 @@ function withoutBucket({ host, pathname }: URL, bucket: string | undefined): str
   return first === bucket && !host.includes('.vpce.') ? server : undefined;
 }
 
-const AWS_REGION = /\b(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d+|\baws-global/;
-
 /** Checks the form of a region: strictly for AWS, and loosely for other services, which choose their own names. */
 function wrongRegion(region: string, endpoint: URL | undefined): MessageAndHint | undefined {
   const [meant] = AWS_REGION.exec(region.toLowerCase().replaceAll('_', '-')) ?? [];
-  const isAws = endpoint === undefined || /\.amazonaws\.com(\.cn)?$/.test(endpoint.hostname);
+  const isAws = endpoint === undefined || isAwsEndpoint(endpoint.hostname);
   if (isAws ? meant === region : /^[\w.:-]+$/.test(region)) return undefined;
   return {
     message: `\`${region.slice(0, 60)}\` is not the name of a region${isAws ? ' of AWS' : ''}.`,

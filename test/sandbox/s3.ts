@@ -7,6 +7,9 @@ import accounts from '@20minutes/s3rver/lib/models/account.js';
 
 type Headers = Readonly<Record<string, string | undefined>>;
 
+/** The status of an answer, with the body if it has one. */
+export type S3Fault = number | { readonly status: number; readonly body: string };
+
 export interface S3Keys {
   readonly access_key: string;
   readonly secret_key: string;
@@ -20,8 +23,8 @@ export interface S3Server {
   readonly keys: S3Keys;
   /** These may only list and read. */
   readonly reader: S3Keys;
-  /** Answers a request with a status in place of the server; undefined lets it through. */
-  fault: (method: string, url: string, headers: Headers) => number | undefined;
+  /** Answers a request in place of the server; undefined lets it through. */
+  fault: (method: string, url: string, headers: Headers) => S3Fault | undefined;
   /** Names of the files that hold the bucket's objects. */
   objects(): readonly string[];
   /** Deletes the objects whose names match, as a lifecycle rule does. @returns what brings them back */
@@ -60,7 +63,9 @@ export async function startS3({
     const { method, url, path, headers } = context;
     const { authorization } = headers;
     const isForbidden = authorization?.includes(`=${reader.access_key}/`) === true && !/^(GET|HEAD)$/.test(method);
-    const status = s3.fault(method, url, headers) ?? (isForbidden ? 403 : undefined);
+    const fault = s3.fault(method, url, headers);
+    if (typeof fault === 'object') return void Object.assign(context, fault);
+    const status = fault ?? (isForbidden ? 403 : undefined);
     if (authorization !== undefined && status === undefined) return next();
     context.status = status ?? (existsSync(join(directory, path.split('/')[1] ?? '')) ? 403 : 404);
   });

@@ -35,6 +35,22 @@ it('databases can be chosen', () => {
   expect(diagnose(choosing('[]'))).toHaveLength(1);
 });
 
+const at = (properties: string): string => bucket.replace('aws.s3.region: eu-central-1', properties);
+
+it.each([
+  'aws.s3.endpoint: "http://minio:9000"',
+  'aws.s3.endpoint: "https://minio:9000"',
+  'aws.s3.endpoint: minio:9000, aws.s3.enable_ssl: false',
+  'aws.s3.endpoint: minio:9000, aws.s3.enable_ssl: true',
+  'aws.s3.endpoint: s3.eu-central-1.amazonaws.com',
+])('it is known whether backups are encrypted on their way with %s', properties => {
+  expect(diagnose(file(at(properties)))).toEqual([]);
+});
+
+it('the endpoint of data on object storage needs no scheme', () => {
+  expect(diagnose(file(bucket, `shared_data: ${at('aws.s3.endpoint: minio:9000')}`))).toEqual([]);
+});
+
 describe('a backup that could not be made', () => {
   it.each([
     ['no keys', bucket.replace(/, secrets.*/, ' }'), '5:21 E_BACKUP'],
@@ -45,6 +61,7 @@ describe('a backup that could not be made', () => {
     ['a sign that StarRocks takes for a pattern', bucket.replace('/a"', '/a[1]"'), '5:21 E_BACKUP'],
     ['no location', '{}', '5:9 E_MISSING_KEY'],
     ['a misspelt property', bucket.replace('region', 'regoin, aws.s3.region'), '5:53 E_UNKNOWN_KEY'],
+    ['an endpoint that may have no TLS', at('aws.s3.endpoint: minio:9000'), '5:70 E_BACKUP'],
     ['a secret in git', bucket.replace('KEY', 'wJalrXUtnFEMI/K7MDENG'), '5:137 E_PASSWORD'],
   ])('is refused: %s', (_, backup, expected) => {
     expectDiagnostics(diagnose(file(backup)), [expected]);

@@ -103,7 +103,10 @@ it.each([
   ['few open files without a BE', withHost('be: none, ulimits: { nofile: 4096 }').replace('none', 'observer')],
   ['a robot of Harbor', login('robot$hub+deploy')],
   ['a user in the group of root', withHost('run_as: "1000:0"')],
-  ['a bucket that is called as its server', bucket('s3://minio/a', 'aws.s3.endpoint: minio:9000, aws.s3.region: home')],
+  [
+    'a bucket that is called as its server',
+    bucket('s3://minio/a', 'aws.s3.endpoint: "http://minio:9000", aws.s3.region: home'),
+  ],
   ['data in the file system that Hadoop is set up for', bucket('hdfs:///starrocks/', undefined, 'shared_data')],
   ['a bucket with dots', bucket('s3://backups.example.com/a')],
   ['a similar file beside the one that counts', alerts('alertmanager.yml: /etc/a.yml, alertmanager2.yml: /etc/b.yml')],

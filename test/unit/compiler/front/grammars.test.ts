@@ -161,7 +161,10 @@ const kinds: Readonly<Record<string, Kind>> = {
   },
   'an endpoint': {
     clean: joined(oneOf('', 'http://'), 'minio.internal', oneOf('', ':9000')),
-    file: value => withLine(`backup: { location: s3://backups, properties: { aws.s3.endpoint: ${value} }, ${KEYS} }`),
+    file: value =>
+      withLine(
+        `backup: { location: s3://backups, properties: { aws.s3.endpoint: ${value}, aws.s3.enable_ssl: false }, ${KEYS} }`,
+      ),
     found: one => one.backup?.properties['aws.s3.endpoint'],
     meaning: oracle.url,
   },

@@ -96,6 +96,59 @@ describe('a fault of the bucket', () => {
   });
 });
 
+const refusal = (status: number, code: string, message: string, more = '') => ({
+  status,
+  body: `<Error><Code>${code}</Code><Message>${message}</Message>${more}</Error>`,
+});
+
+it('a bucket with Object Lock takes the uploads, because each has its digest', async () => {
+  // AWS demands the digest. MinIO only checks it, as this server does.
+  const demand =
+    'Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests with Object Lock parameters';
+  s3.fault = (method, _url, headers) =>
+    /^(PUT|POST)$/.test(method) && !headers['content-md5'] ? refusal(400, 'InvalidRequest', demand) : undefined;
+  const client = clientOf(settingsOf('locked'));
+  await tried(settingsOf('locked'));
+  await client.write('text', 'größer');
+  await client.write('bytes', Buffer.from([0, 255]));
+  await client.delete(['text']);
+  expect(await namesIn(client)).toEqual(['bytes']);
+});
+
+describe('a refusal has its own cause', () => {
+  const region = 'The authorization header is malformed; the region is wrong; expecting &#39;home&#39;.';
+  const skew = 'The difference between the request time and the server&#39;s time is too large.';
+
+  // Answers of MinIO 2025-01-20, without the ids of their requests.
+  it.each([
+    ['another region', refusal(400, 'AuthorizationHeaderMalformed', region, '<Region>home</Region>'), false],
+    ['a wrong clock', refusal(403, 'RequestTimeTooSkewed', skew), false],
+    ['no bucket', refusal(404, 'NoSuchBucket', 'The specified bucket does not exist'), false],
+    ['a full bucket', refusal(400, 'XMinioAdminBucketQuotaExceeded', 'Bucket quota exceeded'), false],
+    ['a port for TLS', { status: 400, body: 'Client sent an HTTP request to an HTTPS server.\n' }, false],
+    [
+      'a changed upload',
+      refusal(400, 'BadDigest', 'The Content-Md5 you specified did not match what we received.'),
+      false,
+    ],
+    ['too few rights', refusal(403, 'AccessDenied', 'Access Denied.'), true],
+    [
+      'unknown keys',
+      refusal(403, 'InvalidAccessKeyId', 'The Access Key Id you provided does not exist in our records.'),
+      true,
+    ],
+  ])('%s', async (_name, answer, isAboutKeys) => {
+    s3.fault = () => answer;
+    const settings = settingsOf('causes');
+    const { problem } = await clientOf(settings)
+      .find('one')
+      .catch(error => error);
+    expect(problem).toMatchSnapshot({ code: 'E_STORAGE' });
+    expect(/\bkeys\b/.test(problem.hint)).toBe(isAboutKeys);
+    await expect(tried(settings)).rejects.toMatchObject({ problem: { hint: problem.hint } });
+  });
+});
+
 describe('a login', () => {
   /** Returns the session tokens of the requests of a backup. */
   async function tokensOf(settings: VolumeSettings): Promise<unknown[]> {

@@ -1,6 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { BucketKey } from '#compiler/contract/s3-endpoint.ts';
 import { checkStorage } from '#deploy/remote/starrocks/storage-check.ts';
 import type { VolumeSettings } from '#deploy/remote/starrocks/storage-volume.ts';
 
@@ -8,11 +9,13 @@ let server: Server;
 let port: number;
 const requests: string[] = [];
 const reached: string[] = [];
+let authorization = '';
 
 /** An object storage without TLS. */
 beforeAll(async () => {
   server = createServer((request, response) => {
     requests.push(`${request.method} ${request.headers.host} ${request.url?.replace(/[0-9a-f]{12}$/, '*')}`);
+    authorization = request.headers.authorization ?? '';
     response.end();
   });
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve));
@@ -30,11 +33,15 @@ const ask = {
   },
 };
 
-async function asked(properties: Readonly<Record<string, string>>, location = 's3://lake/a'): Promise<string> {
+async function asked(
+  properties: Readonly<Record<string, string>>,
+  location = 's3://lake/a',
+  key: BucketKey = 'shared_data',
+): Promise<string> {
   [requests.length, reached.length] = [0, 0];
   const secrets = location.startsWith('s3') ? { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' } : {};
   const settings: VolumeSettings = { location, properties, secrets };
-  const outcome = await checkStorage(ask, settings, { key: 'shared_data', timeoutMs: 2000 }).then(
+  const outcome = await checkStorage(ask, settings, { key, timeoutMs: 2000 }).then(
     () => 'ok',
     error => `${error.message} ${error.problem.hint}`,
   );
@@ -60,6 +67,17 @@ it.each([
 ])('asks %s by HTTPS', async (_name, properties, place) => {
   expect(await asked(properties)).toMatch(new RegExp(`^${place} 10.0.0.1 cannot reach the object storage at https://`));
   expect(requests).toEqual([]);
+});
+
+it('sends nothing of a backup to a server without TLS, and names the line that would allow it', async () => {
+  const said = await asked({ 'aws.s3.endpoint': 'minio:9000' }, 's3://lake/a', 'backup');
+  expect(requests).toEqual([]);
+  expect(said).toMatch(/does not speak TLS.* write `aws.s3.endpoint: http:\/\/minio:9000` under `backup.properties`/);
+});
+
+it('signs for the region in an endpoint of AWS', async () => {
+  await asked({ 'aws.s3.endpoint': 'http://s3.dualstack.eu-west-3.amazonaws.com' });
+  expect(authorization).toMatch(/Credential=id\/\d{8}\/eu-west-3\/s3\//);
 });
 
 it.each([

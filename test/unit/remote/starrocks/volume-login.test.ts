@@ -1,42 +1,10 @@
 import { expect, it } from 'vitest';
-import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
 import {
   createOrUpdateStorageVolume,
   readStorageVolume,
   type VolumeSettings,
 } from '#deploy/remote/starrocks/storage-volume.ts';
-import { alter } from '../../../stand-in/fe/alter.ts';
-import { type ClusterState, foundedBy } from '../../../stand-in/fe/cluster-state.ts';
-import type { Table } from '../../../stand-in/fe/rows.ts';
-import { parseStatement } from '../../../stand-in/fe/statement.ts';
-import { volumeNames, volumeRows } from '../../../stand-in/fe/storage-volumes.ts';
-
-/** An FE that knows storage volumes. */
-class Volumes implements SqlConnection {
-  #state: ClusterState = foundedBy('one', '10.0.0.1', 9010, 'shared_data');
-
-  async query(text: string) {
-    const statement = parseStatement(text, '4.1.8');
-    if (statement.kind === 'showVolumes') return rowsOf(volumeNames(this.#state, '%'));
-    if (statement.kind === 'describeVolume') return rowsOf(volumeRows(this.#state, statement.volume));
-    this.#state = alter(this.#state, statement, [], { user: 'root', leader: '10.0.0.1' });
-    return [];
-  }
-
-  close(): void {}
-
-  /** Everything that the volume has, also what is hidden. */
-  get params(): Readonly<Record<string, string>> {
-    return this.#state.storage_volumes[0]?.params ?? {};
-  }
-
-  async shown(): Promise<Readonly<Record<string, string>>> {
-    return JSON.parse((await this.query('DESC STORAGE VOLUME `default_volume`'))[0]?.['Params'] ?? '{}');
-  }
-}
-
-const rowsOf = ({ columns, rows }: Table) =>
-  rows.map(row => Object.fromEntries(columns.map((column, at) => [column, row[at] ?? ''])));
+import { Volumes } from './volumes-fe.ts';
 
 const onS3 = (properties: Record<string, string>, secrets: Record<string, string> = {}): VolumeSettings => ({
   location: 's3://lake/a',
@@ -123,5 +91,13 @@ it.each([
   const settings = onS3({ 'aws.s3.endpoint': endpoint, ...more }, { ...KEYS.secrets });
   await createOrUpdateStorageVolume(sql, settings);
   expect(await sql.shown()).toMatchObject({ 'aws.s3.endpoint': told });
+  expect(await readStorageVolume(sql, settings)).toMatchObject({ current: true });
+});
+
+it('a volume gets the region of its endpoint of AWS', async () => {
+  const sql = new Volumes();
+  const settings = { ...KEYS, properties: { 'aws.s3.endpoint': 'https://s3.eu-west-3.amazonaws.com' } };
+  await createOrUpdateStorageVolume(sql, settings);
+  expect(await sql.shown()).toMatchObject({ 'aws.s3.region': 'eu-west-3' });
   expect(await readStorageVolume(sql, settings)).toMatchObject({ current: true });
 });

@@ -1,13 +1,21 @@
+import { createHash } from 'node:crypto';
 import { request as plainRequest } from 'node:http';
 import { request as secureRequest } from 'node:https';
 import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import aws4 from 'aws4';
+import { type BucketKey, resolveS3Endpoint, s3RegionOf } from '#compiler/contract/s3-endpoint.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import type { MachineRoute } from './cluster-state.ts';
-import { endpointWithScheme, S3_INSTANCE_CREDENTIALS_OFF, type VolumeSettings } from './storage-volume.ts';
+import {
+  describeConnectionFailure,
+  isTransientResponse,
+  type StorageAnswer,
+  storageErrorText,
+} from './storage-errors.ts';
+import { S3_INSTANCE_CREDENTIALS_OFF, type VolumeSettings } from './storage-volume.ts';
 
 interface StorageKeys {
   readonly accessKeyId: string;
@@ -16,9 +24,7 @@ interface StorageKeys {
   readonly region: string;
 }
 
-export interface StorageResponse {
-  readonly status: number;
-  readonly body: string;
+export interface StorageResponse extends StorageAnswer {
   /** The body as bytes, for objects that are not text. */
   readonly bytes: Buffer;
 }
@@ -27,7 +33,6 @@ interface StorageRequest {
   readonly method: string;
   readonly url: URL;
   readonly body?: string | Buffer;
-  readonly headers?: Readonly<Record<string, string>>;
   /** The keys that sign the request; null to send it unsigned. */
   readonly keys: StorageKeys | null;
   /** For which service of AWS the signature is; `s3` by default. */
@@ -43,8 +48,7 @@ export interface StorageService {
 }
 
 export interface StorageOptions {
-  /** The key of cluster.yaml that describes the storage. */
-  readonly key: 'shared_data' | 'backup';
+  readonly key: BucketKey;
   /** The time limit for all requests together, in milliseconds. */
   readonly timeoutMs: number;
 }
@@ -60,7 +64,7 @@ export async function withStorageService<T>(
   { key, timeoutMs }: StorageOptions,
   work: (service: StorageService) => Promise<T>,
 ): Promise<T | null> {
-  const endpoint = endpointOf(settings);
+  const endpoint = endpointOf(settings, key);
   if (endpoint === null) return null;
   const streams: Duplex[] = [];
   const open = async ({ hostname, port, protocol }: URL): Promise<Duplex> => {
@@ -81,24 +85,21 @@ export async function withStorageService<T>(
     });
   } catch (error) {
     if (error instanceof DeployError) throw error;
+    const { reason, hint } = describeConnectionFailure(error, endpoint, key);
     throw new DeployError({
       code: 'E_STORAGE',
       host: ask.address,
-      message: `${ask.address} cannot reach the object storage at ${endpoint.origin === 'null' ? endpoint.host : endpoint.origin}: ${connectionFailureText(error)}.`,
-      hint: `Check the endpoint under \`${key}\`, and that this machine may connect there.${endpoint.protocol === 'http:' ? ' If it takes only TLS, write `https://` before it.' : ''}`,
+      message: `${ask.address} cannot reach the object storage at ${endpoint.origin === 'null' ? endpoint.host : endpoint.origin}: ${reason}.`,
+      hint,
     });
   } finally {
     for (const stream of streams) stream.destroy();
   }
 }
 
-const connectionFailureText = (error: unknown): string => {
-  const { code = '', message } = error as NodeJS.ErrnoException;
-  const unknownIssuer = /SELF_SIGNED|UNABLE_TO/.test(code);
-  return `${message.replace(/\.$/, '')}${unknownIssuer ? ' (name its certificate in the run’s NODE_EXTRA_CA_CERTS)' : ''}`;
-};
-
-function endpointOf({ location, properties }: VolumeSettings): URL | null {
+function endpointOf(settings: VolumeSettings, key: BucketKey): URL | null {
+  const { location } = settings;
+  const properties = resolveS3Endpoint(allProperties(settings), key);
   const [, scheme = '', rest = ''] = /^([a-z0-9]+):\/\/([^/]*)/.exec(location) ?? [];
   if (!(scheme in ENDPOINTS)) return /:\d+$/.test(rest) ? new URL(`tcp://${rest}`) : null;
   const region = properties['aws.s3.region'] ?? 'us-east-1';
@@ -106,8 +107,7 @@ function endpointOf({ location, properties }: VolumeSettings): URL | null {
   const byDefault = { s3: aws, gs: 'https://storage.googleapis.com' }[scheme];
   const endpoint = properties[ENDPOINTS[scheme] ?? ''] || byDefault;
   if (endpoint === undefined) return null;
-  const text =
-    scheme === 's3' ? endpointWithScheme(endpoint, properties) : endpoint.replace(/^(?!https?:\/\/)/i, 'https://');
+  const text = endpoint.replace(/^(?!https?:\/\/)/i, 'https://');
   return URL.canParse(text) ? new URL(text) : null;
 }
 
@@ -138,21 +138,24 @@ export const objectUrlPath = (name: string): string => `/${name.split('/').map(e
  * Returns the S3 access keys that cluster.yaml names; null if it names none. If it also names an IAM role, these keys
  * are used only to assume that role.
  */
-export function storageKeysOf({ properties, secrets }: VolumeSettings): StorageKeys | null {
-  const all: Readonly<Record<string, string>> = { ...properties, ...secrets };
+export function storageKeysOf(settings: VolumeSettings): StorageKeys | null {
+  const all = allProperties(settings);
   const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.session_token': token } = all;
   if (id === undefined || secret === undefined) return null;
-  const region = all['aws.s3.region'] ?? 'us-east-1';
+  const region = s3RegionOf(all) ?? 'us-east-1';
   return { accessKeyId: id, secretAccessKey: secret, region, ...(token && { sessionToken: token }) };
 }
 
 const MAX_RESPONSE_BYTES = 64 * 2 ** 20;
 
 function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageResponse> {
-  const { method, url, body = '', headers: own = {}, keys, service = 's3' } = request;
+  const { method, url, body = '', keys, service = 's3' } = request;
   const { host, hostname } = url;
   const path = `${url.pathname}${url.search}`;
-  const unsigned = { service, method, host, path, body, headers: { ...own } };
+  // S3 demands the digest for the deletion of many objects, and for every upload into a bucket with Object Lock.
+  const hasDigest = service === 's3' && ['PUT', 'POST'].includes(method);
+  const digest = hasDigest && { 'Content-MD5': createHash('md5').update(body).digest('base64') };
+  const unsigned = { service, method, host, path, body, headers: { ...digest } };
   const { headers } = keys === null ? unsigned : aws4.sign({ ...unsigned, region: keys.region }, keys);
   const secure = () =>
     connectTls({ socket: stream, host: hostname, ...(isIP(hostname) === 0 && { servername: hostname }) });
@@ -172,7 +175,7 @@ function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageRe
       });
       response.on('end', () => {
         const bytes = Buffer.concat(chunks);
-        resolve({ status: response.statusCode ?? 0, body: bytes.toString('utf8'), bytes });
+        resolve({ url, status: response.statusCode ?? 0, body: bytes.toString('utf8'), bytes });
       });
       response.on('error', reject);
     });
@@ -181,23 +184,8 @@ function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageRe
   });
 }
 
-/** Returns true if a retry may succeed: the service is busy, or has an internal error. */
-export const isTransientResponse = ({ status, body }: StorageResponse): boolean =>
-  [408, 429, 500, 502, 503, 504].includes(status) ||
-  (status >= 400 && /<Code>(RequestTimeout|Throttling|OperationAborted)</.test(body));
-
 /** The pauses between retries of a storage request, in milliseconds. They are short because a user is waiting. */
 export const SHORT_RETRY_PAUSES_MS: readonly number[] = [100, 300, 900];
-
-/**
- * Returns the code and message of an S3 error, such as `NoSuchBucket: The specified bucket does not exist`. The rest of
- * the response is left out, because it quotes the request with the access key's id.
- */
-export const storageErrorText = ({ body }: StorageResponse): string =>
-  ['Code', 'Message']
-    .flatMap(name => new RegExp(`<${name}>([^<]{1,300})`).exec(body)?.slice(1) ?? [])
-    .join(': ')
-    .replace(/\.$/, '') || 'no reason given';
 
 const allProperties = ({ properties, secrets }: VolumeSettings): Readonly<Record<string, string>> => ({
   ...properties,

@@ -6,16 +6,21 @@ import {
   BucketCredentialsProvider,
   bucketUrls,
   iamRoleOf,
-  isTransientResponse,
   objectUrlPath,
   parseS3Location,
   SHORT_RETRY_PAUSES_MS,
   type StorageOptions,
   type StorageResponse,
   type StorageService,
-  storageErrorText,
   withStorageService,
 } from './object-storage.ts';
+import {
+  isTransientResponse,
+  type StorageAnswer,
+  storageErrorCode,
+  storageErrorText,
+  storageRefusalHint,
+} from './storage-errors.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 
 /**
@@ -34,9 +39,8 @@ export async function checkStorage(
   );
 }
 
-interface Outcome {
-  readonly status: number;
-  readonly said: string;
+interface Refusal extends StorageAnswer {
+  readonly method: string;
 }
 
 async function checkBucket(service: StorageService, settings: VolumeSettings, { key }: StorageOptions): Promise<void> {
@@ -46,44 +50,34 @@ async function checkBucket(service: StorageService, settings: VolumeSettings, { 
   // allowed to.
   const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
   const keys = isOfMachines ? null : await new BucketCredentialsProvider(settings).keys(service);
-  const attempt = async (address: string): Promise<Outcome> => {
+  const attempt = async (address: string): Promise<Refusal | null> => {
     // Without keys no object can be written, but the service still says if the bucket does not exist.
     if (keys === null) {
-      const { status } = await service.send({ method: 'HEAD', url: new URL(`${address}/`), keys });
-      return status === 404 ? { status, said: 'NoSuchBucket: it does not exist' } : { status: 200, said: '' };
+      const answer = await service.send({ method: 'HEAD', url: new URL(`${address}/`), keys });
+      // The answer to HEAD has no body to hold the code.
+      return answer.status === 404 ? { ...answer, method: 'HEAD', body: '<Code>NoSuchBucket</Code>' } : null;
     }
     const url = new URL(`${address}${objectUrlPath(name)}`);
     for (const method of ['PUT', 'GET', 'DELETE']) {
       const send = () => service.send({ method, url, body: method === 'PUT' ? 'starrocks-ha\n' : '', keys });
       let answer: StorageResponse = await send();
       for (const ms of SHORT_RETRY_PAUSES_MS) if (isTransientResponse(answer)) answer = await sleep(ms).then(send);
-      if (answer.status >= 300) return { status: answer.status, said: `${method}: ${storageErrorText(answer)}` };
+      if (answer.status >= 300) return { ...answer, method };
     }
-    return { status: 200, said: '' };
+    return null;
   };
   const [byPath = '', byName] = bucketUrls(service.endpoint, bucket);
   const first = await attempt(byPath);
-  if (first.status < 300) return;
-  const second = byName === undefined ? null : await attempt(byName).catch(() => null);
-  if (second !== null && second.status < 300) return;
-  const telling = second !== null && /Domain|Redirect|PathStyle/.test(first.said) ? second : first;
-  throw storageRefusedError(settings.location, bucket, telling, key);
-}
-
-function storageRefusedError(
-  location: string,
-  bucket: string,
-  { status, said }: Outcome,
-  key: StorageOptions['key'],
-): DeployError {
-  const missing = said.includes('NoSuchBucket');
-  return new DeployError({
+  if (first === null) return;
+  const second = byName === undefined ? first : await attempt(byName).catch(() => first);
+  if (second === null) return;
+  const refusal = /Domain|Redirect|PathStyle/.test(storageErrorText(first)) ? second : first;
+  throw new DeployError({
     code: 'E_STORAGE',
-    message: missing
-      ? `The bucket ${bucket} does not exist.`
-      : `The cluster cannot keep data in ${location}: the object storage answers ${status} (${said}).`,
-    hint: missing
-      ? `Create it, or correct \`${key}.location\`.`
-      : `Check the keys under \`${key}.secrets\`, and that they may write, read and delete there.`,
+    message:
+      storageErrorCode(refusal) === 'NoSuchBucket'
+        ? `The bucket ${bucket} does not exist.`
+        : `The cluster cannot keep data in ${settings.location}: the object storage answers ${refusal.status} (${refusal.method}: ${storageErrorText(refusal)}).`,
+    hint: storageRefusalHint(refusal, key),
   });
 }

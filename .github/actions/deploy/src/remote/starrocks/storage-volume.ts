@@ -1,5 +1,6 @@
 import { createHash, randomBytes, scryptSync } from 'node:crypto';
 import type { BucketSettings } from '#compiler/contract/cluster-json.ts';
+import { resolveS3Endpoint } from '#compiler/contract/s3-endpoint.ts';
 import type { StorageVolume } from '../../planner/world/world.ts';
 import type { SqlConnection } from './client.ts';
 import { propertyList, sqlLiteral, sqlName } from './quoting.ts';
@@ -47,10 +48,19 @@ export async function readStorageVolume(sql: SqlConnection, settings: VolumeSett
   return volume;
 }
 
+const volumeNames = async (sql: Pick<SqlConnection, 'query'>): Promise<string[]> =>
+  (await sql.query('SHOW STORAGE VOLUMES')).flatMap(row => Object.values(row).slice(0, 1));
+
+/** Returns the location of the storage volume with this name; null if there is none. */
+export async function volumeLocation(sql: Pick<SqlConnection, 'query'>, name: string): Promise<string | null> {
+  if (!(await volumeNames(sql)).includes(name)) return null;
+  const [row = {}] = await sql.query(describeVolumeStatement(name));
+  return parseStorageVolume(row).location;
+}
+
 async function findVolume(sql: SqlConnection, settings: VolumeSettings): Promise<VolumeShown | null> {
-  const names = (await sql.query('SHOW STORAGE VOLUMES')).flatMap(row => Object.values(row).slice(0, 1));
   const volumes: VolumeShown[] = [];
-  for (const name of names) {
+  for (const name of await volumeNames(sql)) {
     const [row = {}] = await sql.query(describeVolumeStatement(name));
     const { IsDefault: isDefault, Comment: comment = '' } = row;
     const { location, properties: shown } = parseStorageVolume(row);
@@ -64,21 +74,6 @@ async function findVolume(sql: SqlConnection, settings: VolumeSettings): Promise
     volumes.find(({ location }) => location === settings.location) ??
     null
   );
-}
-
-/**
- * Returns an S3 endpoint with `http://` or `https://` in front. Without a scheme, nodes would disagree: they use HTTP,
- * as in StarRocks' quick start (`minio:9000`), but an FE of 4.1.2 or later tests the volume over HTTPS (Hadoop's S3A).
- */
-export const endpointWithScheme = (endpoint: string, properties: VolumeSettings['properties']): string =>
-  /^https?:\/\//i.test(endpoint)
-    ? endpoint
-    : `${properties['aws.s3.enable_ssl']?.toLowerCase() === 'true' ? 'https' : 'http'}://${endpoint}`;
-
-/** Returns the properties with a scheme in the S3 endpoint, as they are sent to StarRocks. */
-export function withEndpointScheme(properties: VolumeSettings['properties']): VolumeSettings['properties'] {
-  const endpoint = properties['aws.s3.endpoint'];
-  return endpoint ? { ...properties, 'aws.s3.endpoint': endpointWithScheme(endpoint, properties) } : properties;
 }
 
 /** Matches the storage volume properties that ALTER must not name: StarRocks refuses them even with the same value. */
@@ -131,7 +126,7 @@ export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: 
   const type = VOLUME_TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
   const name = sqlName(there?.name ?? VOLUME_NAME);
   const off = { ...clearedProperties(there?.shown ?? {}), ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF) };
-  const all = { enabled: 'true', ...off, ...withEndpointScheme(properties), ...secrets };
+  const all = { enabled: 'true', ...off, ...resolveS3Endpoint(properties, 'shared_data'), ...secrets };
   const changeable = Object.fromEntries(Object.entries(all).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)));
   const statements = [
     ...(there === null

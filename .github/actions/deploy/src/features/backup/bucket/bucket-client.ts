@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../../base/error.ts';
 import type { MachineRoute } from '../../../remote/starrocks/cluster-state.ts';
@@ -6,15 +5,20 @@ import {
   AssumeRoleDeniedError,
   BucketCredentialsProvider,
   bucketUrls,
-  isTransientResponse,
   objectUrlPath,
   parseS3Location,
   SHORT_RETRY_PAUSES_MS,
   type StorageResponse,
   type StorageService,
-  storageErrorText,
   withStorageService,
 } from '../../../remote/starrocks/object-storage.ts';
+import {
+  isTransientResponse,
+  storageErrorCode,
+  storageErrorText,
+  storageRefusalHint,
+  unescapeXml,
+} from '../../../remote/starrocks/storage-errors.ts';
 import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
 import type { StoredObject } from '../decide/manifest.ts';
 
@@ -34,7 +38,6 @@ interface Request {
   /** The URL-encoded path and query that follow the bucket's base URL. */
   readonly path: string;
   readonly body?: string | Buffer;
-  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** The most objects that S3 deletes in one request. */
@@ -74,7 +77,7 @@ export class BucketClient {
   /** @returns null if there is no such object */
   async find(name: string): Promise<Buffer | null> {
     const answer = await this.#ask({ method: 'GET', path: objectUrlPath(`${this.#base}${name}`) });
-    if (answer.status === 404) return null;
+    if (answer.status === 404 && storageErrorCode(answer) !== 'NoSuchBucket') return null;
     if (answer.status >= 300) throw refusedError(`read ${name}`, answer);
     return answer.bytes;
   }
@@ -95,8 +98,7 @@ export class BucketClient {
         .slice(at, at + DELETED_AT_ONCE)
         .map(name => `<Object><Key>${escapeXml(`${this.#base}${name}`)}</Key></Object>`);
       const body = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`;
-      const headers = { 'Content-MD5': createHash('md5').update(body).digest('base64') };
-      const answer = await this.#ask({ method: 'POST', path: '?delete=', body, headers });
+      const answer = await this.#ask({ method: 'POST', path: '?delete=', body });
       if (answer.status >= 300 || answer.body.includes('<Error>')) throw refusedError('delete old backups', answer);
     }
   }
@@ -209,9 +211,7 @@ const refusedError = (what: string, answer: StorageResponse): DeployError =>
   new DeployError({
     code: 'E_STORAGE',
     message: `The object storage refuses to ${what}: ${answer.status} (${storageErrorText(answer)}).`,
-    hint: isTransientResponse(answer)
-      ? 'It was asked several times. Run this again when the service works.'
-      : 'Check the keys of the bucket. A backup needs to list, read, write and delete there; a restore to list and read.',
+    hint: storageRefusalHint(answer, 'backup'),
   });
 
 const unreachableError = (location: string): DeployError =>
@@ -222,9 +222,3 @@ const unreachableError = (location: string): DeployError =>
   });
 
 const escapeXml = (name: string): string => name.replace(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`);
-
-const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
-const unescapeXml = (xml: string): string =>
-  xml.replace(/&(?:#(x?[\da-f]+)|(\w+));/gi, (all, code?: string, name = '') =>
-    code === undefined ? (ENTITIES[name] ?? all) : String.fromCodePoint(Number(`0${code}`)),
-  );

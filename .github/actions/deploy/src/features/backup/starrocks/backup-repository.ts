@@ -1,3 +1,4 @@
+import { isAwsEndpoint, resolveS3Endpoint } from '#compiler/contract/s3-endpoint.ts';
 import {
   FIRST_RELEASES_MASKING_BUCKET_KEYS,
   isAtLeast,
@@ -9,22 +10,19 @@ import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { usesMachineCredentials } from '../../../remote/starrocks/object-storage.ts';
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import { type VolumeSettings, withEndpointScheme } from '../../../remote/starrocks/storage-volume.ts';
+import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
 
 /**
  * Returns the properties that StarRocks needs to reach the bucket.
  * @param isByPath the bucket answers at a path-style address, and may have no host name of its own
  */
 export function repositoryProperties(settings: VolumeSettings, isByPath: boolean): Readonly<Record<string, string>> {
-  const properties = withEndpointScheme(settings.properties);
+  const given = { ...settings.properties, ...(!usesMachineCredentials(settings) && settings.secrets) };
+  const properties = resolveS3Endpoint(given, 'backup');
   const address = properties['aws.s3.endpoint'];
   // Never use path-style addresses with AWS, which requires the bucket's name in the host name.
-  const needsPath = isByPath && address !== undefined && !/\.amazonaws\.com/.test(address);
-  return {
-    ...(needsPath && { 'aws.s3.enable_path_style_access': 'true' }),
-    ...properties,
-    ...(!usesMachineCredentials(settings) && settings.secrets),
-  };
+  const needsPath = isByPath && address !== undefined && !isAwsEndpoint(address);
+  return { ...(needsPath && { 'aws.s3.enable_path_style_access': 'true' }), ...properties };
 }
 
 /** @throws DeployError if an FE of this release would write the bucket's keys into its logs */
@@ -41,7 +39,7 @@ export function refuseIfReleaseLogsBucketKeys(release: string, settings: VolumeS
   });
 }
 
-const sameFolder = (a: string, b: string): boolean => a.replace(/\/+$/, '') === b.replace(/\/+$/, '');
+export const sameFolder = (a: string, b: string): boolean => a.replace(/\/+$/, '') === b.replace(/\/+$/, '');
 
 /**
  * Registers the bucket as a backup repository in StarRocks. An existing repository is dropped and created again,

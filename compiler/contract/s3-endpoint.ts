@@ -1,0 +1,58 @@
+/** What the endpoint of a bucket means, for the compiler and for the requests of a run. */
+
+/** StarRocks' properties of a bucket, by name. */
+type Properties = Readonly<Record<string, string>>;
+
+/** The key of cluster.yaml that describes a bucket. */
+export type BucketKey = 'shared_data' | 'backup';
+
+/** Matches the name of a region of AWS, anywhere in a text. */
+export const AWS_REGION = /\b(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d+|\baws-global/;
+
+/** Matches a host of S3, and captures its part from `s3` on. A load balancer (`elb`) may have any name. */
+const AWS_S3_HOST =
+  /(?:^|[./])(s3(?:[.-][a-z0-9.-]+)?)(?<!\.elb(?:\.[a-z0-9-]+)?)\.amazonaws\.(?:com|com\.cn|eu)(?::\d+)?(?:\/|$)/;
+
+/** Whether an endpoint, with or without a scheme, is AWS' own S3. */
+export const isAwsEndpoint = (endpoint: string): boolean => AWS_S3_HOST.test(endpoint.toLowerCase());
+
+/**
+ * Returns the region that the properties name, or else the one in an endpoint of AWS. Returns undefined for a global
+ * endpoint such as `s3.amazonaws.com`, and for another service.
+ */
+export function s3RegionOf({
+  'aws.s3.region': region,
+  'aws.s3.endpoint': endpoint = '',
+}: Properties): string | undefined {
+  return region || AWS_REGION.exec(AWS_S3_HOST.exec(endpoint.toLowerCase())?.[1] ?? '')?.[0];
+}
+
+/** Returns the scheme that the endpoint or `aws.s3.enable_ssl` names; undefined if neither does. */
+export function declaredScheme(properties: Properties): string | undefined {
+  const written = /^(https?):\/\//i.exec(properties['aws.s3.endpoint'] ?? '')?.[1]?.toLowerCase();
+  const ssl = properties['aws.s3.enable_ssl']?.toLowerCase();
+  return written ?? (ssl === 'true' ? 'https' : ssl === 'false' ? 'http' : undefined);
+}
+
+/**
+ * A backup is encrypted unless cluster.yaml says otherwise. The nodes of a cluster with `shared_data` use HTTP, as in
+ * StarRocks' quick start (`minio:9000`), and running clusters depend on that.
+ */
+const DEFAULT_SCHEME: Readonly<Record<BucketKey, string>> = { backup: 'https', shared_data: 'http' };
+
+/**
+ * Returns the properties as StarRocks and this program use them.
+ * - The endpoint has a scheme. Without one, FEs (Hadoop's S3A) and the other nodes would choose different ones.
+ * - An endpoint of AWS gives the region if none is named. StarRocks would sign for us-east-1, which AWS refuses.
+ */
+export function resolveS3Endpoint(properties: Properties, key: BucketKey): Properties {
+  const endpoint = properties['aws.s3.endpoint'];
+  if (!endpoint) return properties;
+  const region = s3RegionOf(properties);
+  const scheme = declaredScheme(properties) ?? DEFAULT_SCHEME[key];
+  return {
+    ...properties,
+    'aws.s3.endpoint': endpoint.replace(/^(?!https?:\/\/)/i, `${scheme}://`),
+    ...(region && { 'aws.s3.region': region }),
+  };
+}
