@@ -3,7 +3,17 @@ import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import { backupListText } from '#deploy/features/backup/find-backups.ts';
 import { runRestore } from '#deploy/features/backup/restore.ts';
-import { clusterWithBucket, fe, gap, manifests, nobody, optionsOf, quick, starrocks } from './cluster-with-bucket.ts';
+import {
+  clusterWithBucket,
+  fe,
+  gap,
+  manifests,
+  nobody,
+  optionsOf,
+  play,
+  quick,
+  starrocks,
+} from './cluster-with-bucket.ts';
 
 clusterWithBucket();
 
@@ -18,7 +28,7 @@ const means = (of: ReturnType<typeof options>) => ({ pace: quick, connected: new
 const ALREADY_ON = 'Getting analyzing error. Detail message: Automated snapshot has been turn on.';
 const snapshot = (made: string) => ({
   found: `automated_cluster_snapshot_${Date.parse(made)}`,
-  place: 's3://starrocks/test/meta/image/one',
+  place: `s3://starrocks/${play.folder}/service/meta/image/one`,
 });
 
 it('a cluster on object storage keeps snapshots of itself, and the bucket knows the newest one', async () => {
@@ -35,8 +45,15 @@ it('a cluster on object storage keeps snapshots of itself, and the bucket knows 
     expect(report.dangers).toEqual([expect.stringContaining('saves a lost cluster, and no single table')]);
   }
   expect(backupListText(await manifests())).toBe(
-    '2026-12-24 01:00 UTC  the whole cluster, in s3://starrocks/test/meta/image/one',
+    `2026-12-24 01:00 UTC  the whole cluster, in s3://starrocks/${play.folder}/service/meta/image/one`,
   );
+});
+
+it.each([false, true])('snapshots that go elsewhere are no backup in the location (dry run: %s)', async dryRun => {
+  starrocks.snapshots = [{ ...snapshot('2026-12-24T01:00:00Z'), place: 's3://old/a/service/meta/image/one' }];
+  const of = { ...options(), dryRun };
+  expect(await runBackup(of, means(of))).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_BACKUP' }] });
+  expect(await manifests()).toEqual([]);
 });
 
 it('a restore from there says that only StarRocks can do it', async () => {

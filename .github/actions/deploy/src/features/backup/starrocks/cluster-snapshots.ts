@@ -1,0 +1,64 @@
+import { DeployError } from '../../../base/error.ts';
+import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
+import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import { type VolumeSettings, volumeLocation } from '../../../remote/starrocks/storage-volume.ts';
+import { repositoryProperties, sameFolder } from './backup-repository.ts';
+
+type Sql = Pick<ClusterSql, 'query'>;
+
+/** The storage volume that receives the cluster snapshots. The tables' data stays in its own volume. */
+const VOLUME = 'backup_volume';
+
+/**
+ * Makes StarRocks write snapshots of a cluster whose data is on object storage into the bucket, about every half an
+ * hour.
+ * @throws DeployError as `newestClusterSnapshot` does; SqlFailure, with the bucket's keys removed from its message
+ */
+export async function enableClusterSnapshots(sql: Sql, settings: VolumeSettings, isByPath: boolean): Promise<void> {
+  // Refuse first: the endpoint and keys of a new bucket would stop the snapshots that go to the old one.
+  await newestClusterSnapshot(sql, settings);
+  const properties = propertyList({ enabled: 'true', ...repositoryProperties(settings, isByPath) });
+  const volume = `TYPE = S3 LOCATIONS = (${sqlLiteral(settings.location)}) PROPERTIES (${properties})`;
+  try {
+    await sql.query(`CREATE STORAGE VOLUME IF NOT EXISTS ${sqlName(VOLUME)} ${volume}`);
+    // Update the properties too, because the storage volume may have existed already, with outdated access keys.
+    await sql.query(`ALTER STORAGE VOLUME ${sqlName(VOLUME)} SET (${properties})`);
+    await sql.query(`ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME ${sqlName(VOLUME)}`);
+  } catch (error) {
+    // Automated snapshots are on already (ClusterSnapshotAnalyzer.java), which is fine. Switching them off and on again
+    // would delete the existing snapshot.
+    if (error instanceof SqlFailure && /snapshot has been turn(ed)? on/i.test(error.message)) return;
+    throw error instanceof SqlFailure ? error.without(Object.values(settings.secrets ?? {})) : error;
+  }
+}
+
+/**
+ * Returns StarRocks' newest automatic snapshot, with the path to restore it from; null if it has not made one yet.
+ * @throws DeployError E_BACKUP if the snapshots go to another location: no statement changes that of a storage volume
+ */
+export async function newestClusterSnapshot(
+  sql: Sql,
+  { location }: VolumeSettings,
+): Promise<{ readonly made: Date; readonly path: string } | null> {
+  const own = await volumeLocation(sql, VOLUME);
+  if (own !== null && !sameFolder(own, location)) throw elsewhereError(own, location);
+  const rows = await sql.query(
+    'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots',
+  );
+  const all = rows.flatMap(({ found = '', place = '' }) => {
+    const ms = Number(/_(\d+)$/.exec(found)?.[1]);
+    return ms > 0 ? [{ made: new Date(ms), path: place }] : [];
+  });
+  const [newest = null] = all.toSorted((a, b) => b.made.getTime() - a.made.getTime());
+  if (newest === null || newest.path.startsWith(location.replace(/\/*$/, '/'))) return newest;
+  // The path is LOCATION/SERVICE_ID/meta/image/NAME (ClusterSnapshotUtils.java).
+  throw elsewhereError(newest.path.replace(/\/[^/]+\/meta\/image\/[^/]+$/, ''), location);
+}
+
+const elsewhereError = (used: string, wanted: string): DeployError =>
+  new DeployError({
+    code: 'E_BACKUP',
+    message: `StarRocks writes the snapshots of the cluster to ${used}, and not to ${wanted}.`,
+    hint: `Write \`location: ${used}\` under \`backup\`. Or move the snapshots: run \`ADMIN SET AUTOMATED CLUSTER SNAPSHOT OFF\` and \`DROP STORAGE VOLUME IF EXISTS ${VOLUME}\`, then this command. OFF deletes the snapshot, so the cluster has none for up to half an hour.`,
+  });
