@@ -84,6 +84,40 @@ describe('a repository in a bucket', () => {
     ]);
   });
 
+  it('gives a table back with ids above that of the job, with its version, and without the values of a lost file', async () => {
+    const partitions = () =>
+      fe.sql(
+        "SELECT PARTITION_ID, VISIBLE_VERSION, VISIBLE_VERSION_TIME FROM information_schema.partitions_meta WHERE DB_NAME = 'lab'",
+      );
+    const filled = async (table: string) => (await fe.sql(`SELECT COUNT(g) AS filled FROM ${table}`))[0]?.['filled'];
+    await fe.sql('CREATE DATABASE lab');
+    await fe.sql('CREATE TABLE lab.gen (id BIGINT) PROPERTIES ("replication_num" = "1")');
+    await fe.sql('INSERT INTO lab.gen VALUES (7)');
+    await fe.sql('ALTER TABLE lab.gen ADD COLUMN g BIGINT AS id + 1');
+    await fe.sql('BACKUP SNAPSHOT lab.gen TO bucket');
+    await until('the backup ends', async () => (await fe.sql('SHOW BACKUP FROM lab'))[0]?.['State'] === 'FINISHED');
+    s3.lose(/__ss_gen\/.*\.dcgs_snapshot\./);
+    const [{ Timestamp: time } = {}] = await fe.sql("SHOW SNAPSHOT ON bucket WHERE SNAPSHOT = 'gen'");
+    await fe.sql(
+      `RESTORE SNAPSHOT lab.gen FROM bucket ON (gen AS back) PROPERTIES ('backup_timestamp' = '${time}', 'replication_num' = '1')`,
+    );
+    const restore = async () => (await fe.sql('SHOW RESTORE FROM lab'))[0] ?? {};
+    await until('the table is back', async () => (await restore())['State'] === 'FINISHED');
+    const [original = {}, copy = {}] = await partitions();
+    const jobId = Number((await restore())['JobId']);
+    expect([original, copy].map(row => Number(row['PARTITION_ID']) > jobId)).toEqual([false, true]);
+    expect(copy).toMatchObject({ VISIBLE_VERSION: '2', VISIBLE_VERSION_TIME: original['VISIBLE_VERSION_TIME'] });
+    expect([await filled('lab.gen'), await filled('lab.back')]).toEqual(['1', '0']);
+
+    await fe.sql('ALTER TABLE lab.back DROP COLUMN g');
+    expect(await fe.sql('DESC `lab`.`back`')).toMatchObject([{ Field: 'id' }]);
+    await fe.sql('TRUNCATE TABLE lab.gen');
+    const [emptied = {}, altered] = await partitions();
+    expect([emptied['VISIBLE_VERSION'], emptied['PARTITION_ID'] === original['PARTITION_ID']]).toEqual(['1', false]);
+    expect(altered).toEqual(copy);
+    await fe.sql('DROP DATABASE IF EXISTS lab FORCE');
+  });
+
   it('has the files of a real one, and a restore waits for ever for one that is lost', async () => {
     await fe.sql('INSERT INTO sales.orders VALUES (7)');
     await fe.sql('BACKUP SNAPSHOT sales.rows TO bucket PROPERTIES ("timeout" = "600")');

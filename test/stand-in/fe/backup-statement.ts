@@ -39,7 +39,7 @@ export type BackupStatement =
 
 export type BackupQuestion =
   | { readonly kind: 'showRepositories' }
-  | { readonly kind: 'partitionVersions'; readonly database: string }
+  | { readonly kind: 'partitionVersions'; readonly database: string; readonly columns: readonly string[] }
   /** null for all databases. */
   | { readonly kind: 'showBackup' | 'showRestore'; readonly database: string | null }
   | { readonly kind: 'showSnapshot'; readonly repository: string; readonly name: string };
@@ -76,8 +76,12 @@ const grammar: readonly (readonly [
     }),
   ],
   [
-    `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, DATA_SIZE, REPLICATION_NUM, IS_TEMP FROM information_schema\\.partitions_meta WHERE DB_NAME = (${text}) ORDER BY PARTITION_ID`,
-    ([database = '']) => ({ kind: 'partitionVersions', database: bare(database) }),
+    `SELECT (\\w+(?:, \\w+)*) FROM information_schema\\.partitions_meta WHERE DB_NAME = (${text})(?: ORDER BY PARTITION_ID)?`,
+    ([list = '', database = '']) => ({
+      kind: 'partitionVersions',
+      database: bare(database),
+      columns: list.split(/,\s+/),
+    }),
   ],
   [`CANCEL BACKUP FROM (${id})`, ([database = '']) => ({ kind: 'cancelBackup', database: bare(database) })],
   [

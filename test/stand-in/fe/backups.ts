@@ -185,11 +185,11 @@ function withSnapshot(state: ClusterState, backup: Backup): Backup {
   const gone = tables.find(table => !there.includes(table));
   if (gone !== undefined)
     return { ...backup, state: 'CANCELLED', finished: now(), status: `[NOT_FOUND, msg: table ${gone} does not exist]` };
-  const kept = tables.map(name => ({
-    name,
-    partition: partitionOf(state, { database, table: name }),
-    table: state.databases?.[database]?.[name] ?? { backends: [], rows: [] },
-  }));
+  const kept = tables.map((name): KeptTable => {
+    const partition = partitionOf(state, { database, table: name });
+    const table = state.databases?.[database]?.[name] ?? { backends: [], rows: [], id: partition.id - 2, partition };
+    return { name, partition: { ...partition, name }, table };
+  });
   return { ...backup, kept };
 }
 

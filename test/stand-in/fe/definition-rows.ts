@@ -1,16 +1,36 @@
 import type { ClusterState } from './cluster-state.ts';
+import { databasesOf } from './replicas.ts';
 import type { Table } from './rows.ts';
+import { analyzing } from './sql-error.ts';
+import { isThere } from './views.ts';
+import type { AddedColumn } from './written-tables.ts';
 
-/** Rows of DESC for a table: all of them have one column. */
-export const columnRows: Table = {
-  columns: ['Field', 'Type', 'Null', 'Key', 'Default', 'Extra'],
-  rows: [['id', 'bigint', 'YES', 'true', 'NULL', '']],
-};
+interface Place {
+  readonly database: string;
+  readonly table: string;
+}
+
+const addedTo = ({ databases }: ClusterState, { database, table }: Place): readonly AddedColumn[] =>
+  databases?.[database]?.[table]?.added ?? [];
+
+/** Rows of DESC for a table or a view. Whatever columns it was created with, it has only `id` of them. */
+export function columnRows(state: ClusterState, of: Place): Table {
+  if (!databasesOf(state).includes(of.database)) throw analyzing(`Unknown database '${of.database}'`);
+  if (!isThere(state, of.database, of.table)) throw analyzing(`Unknown table '${of.table}'`);
+  return {
+    columns: ['Field', 'Type', 'Null', 'Key', 'Default', 'Extra'],
+    rows: [
+      ['id', 'bigint', 'YES', 'true', 'NULL', ''],
+      ...addedTo(state, of).map(({ name, type }) => [name, type, 'YES', 'false', 'NULL', '']),
+    ],
+  };
+}
 
 /** The row of `SELECT COUNT(*) AS found, SUM(…xx_hash3_64(…)…) AS hash`: another hash, which is as good. */
-export function checksumRow(state: ClusterState, of: { readonly database: string; readonly table: string }): Table {
+export function checksumRow(state: ClusterState, of: Place): Table {
   const rows = rowsOf(state, of.database, of.table);
-  const hash = rows.reduce((sum, row) => sum + row ** 2, 0);
+  const filled = 1 + addedTo(state, of).filter(column => column.has_values).length;
+  const hash = rows.reduce((sum, row) => sum + filled * row ** 2, 0);
   return { columns: ['found', 'hash'], rows: [[String(rows.length), String(hash)]] };
 }
 

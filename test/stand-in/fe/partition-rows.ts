@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
-import { now } from '../process/clock.ts';
+import { now, timeIn } from '../process/clock.ts';
 import { scaled } from '../process/pace.ts';
 import { isAtLeast } from '../process/release.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { definedTables } from './replicas.ts';
 import type { Table } from './rows.ts';
-import type { SnapshotTable } from './snapshot-files.ts';
+import { analyzing } from './sql-error.ts';
+import type { Partition } from './written-tables.ts';
 
 interface Place {
   readonly database: string;
@@ -15,26 +16,41 @@ interface Place {
 const rowsOf = ({ databases }: ClusterState, { database, table }: Place): readonly unknown[] =>
   databases?.[database]?.[table]?.rows ?? [];
 
-/** A table has one partition, and each load makes a new version. The tables that a stand-in begins with have an id by their name. */
-export const partitionOf = (state: ClusterState, of: Place): SnapshotTable['partition'] => ({
-  name: of.table,
-  id:
-    state.databases?.[of.database]?.[of.table]?.partition_id ??
-    100_000 + 10 * createHash('md5').update(`${of.database}.${of.table}`).digest().readUIntBE(0, 3),
-  version: rowsOf(state, of).length + 1,
-});
+/** The tables that a stand-in begins with are empty, and their partitions have ids by their names. */
+export const partitionOf = (state: ClusterState, of: Place): Partition =>
+  state.databases?.[of.database]?.[of.table]?.partition ?? {
+    id: 100_000 + 10 * createHash('md5').update(`${of.database}.${of.table}`).digest().readUIntBE(0, 3),
+    version: 1,
+    time: Date.UTC(2026, 0),
+  };
 
 /** Rows of information_schema.partitions_meta. DATA_SIZE counts all replicas, and has a unit before 4.1. */
-export const partitionRows = (state: ClusterState, database: string, release = '4.1.0'): Table => ({
-  columns: 'TABLE_NAME PARTITION_NAME PARTITION_ID VISIBLE_VERSION DATA_SIZE REPLICATION_NUM IS_TEMP'.split(' '),
-  rows: definedTables(state)
+export function partitionRows(
+  state: ClusterState,
+  { database, columns }: { readonly database: string; readonly columns: readonly string[] },
+  { release, zone }: { readonly release: string; readonly zone: string },
+): Table {
+  const rows = definedTables(state)
     .filter(one => one.database === database)
     .map(one => {
-      const { name, id, version } = partitionOf(state, one);
-      const size = `${8 * one.replicas * rowsOf(state, one).length}${isAtLeast(release, '4.1.0') ? '' : 'B'}`;
-      return [one.table, name, id, version, size, one.replicas, 0].map(String);
-    }),
-});
+      const { id, version, time } = partitionOf(state, one);
+      const values: Readonly<Record<string, string | number>> = {
+        TABLE_NAME: one.table,
+        PARTITION_NAME: one.table,
+        PARTITION_ID: id,
+        VISIBLE_VERSION: version,
+        VISIBLE_VERSION_TIME: timeIn(zone, time),
+        DATA_SIZE: `${8 * one.replicas * rowsOf(state, one).length}${isAtLeast(release, '4.1.0') ? '' : 'B'}`,
+        REPLICATION_NUM: one.replicas,
+        IS_TEMP: 0,
+      };
+      return columns.map(column => {
+        if (values[column] === undefined) throw analyzing(`Column '${column}' cannot be resolved`);
+        return String(values[column]);
+      });
+    });
+  return { columns, rows };
+}
 
 /** How often an FE renews its numbers of rows (TabletStatMgr.java). */
 const renewMs = scaled(300_000);

@@ -3,7 +3,6 @@ import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
 import type { Statement } from './statement.ts';
 import { countTablets, mainReplicas, total } from './tablets.ts';
-import type { View } from './views.ts';
 import { lags } from './written-tables.ts';
 
 /** A table, as its definition is. */
@@ -27,6 +26,10 @@ const hasShop = process.env['STANDIN_TABLES'] !== 'none';
 const others = [...(process.env['STANDIN_TABLES'] ?? '').matchAll(/([^ .]+)\.(\S+)=(\d+)/g)].map(
   ([, database = '', table = '', replicas]): Defined => ({ database, table, type: 'OLAP', replicas: Number(replicas) }),
 );
+
+/** A table of a client has an id of its own, and the others have one by their place. */
+export const tableIdOf = (state: ClusterState, { database, table }: Defined, at: number): number =>
+  state.databases?.[database]?.[table]?.id ?? FIRST_TABLE + at;
 
 export function definedTables(state: ClusterState): readonly Defined[] {
   const replicas = others.find(isMain)?.replicas ?? mainReplicas(state);
@@ -91,7 +94,7 @@ export const databasesOf = (state: ClusterState): readonly string[] => [
   ...new Set([...definedTables(state).map(({ database }) => database), ...Object.keys(state.databases ?? {})]),
 ];
 export const FIRST_DATABASE = 10_001;
-export const FIRST_TABLE = 11_001;
+const FIRST_TABLE = 9001;
 /** The id of the one partition of each table. */
 export const PARTITION = 12_001;
 const FIRST_VIEW = 11_901;
@@ -109,8 +112,8 @@ export function databaseFolder(state: ClusterState, path: string): Table | null 
   if (path === 'dbs') return databaseRows(names, tables);
   const database = names[Number(databaseId) - FIRST_DATABASE] ?? BUILT_IN.find(([id]) => id === databaseId)?.[1];
   if (database === undefined) return null;
-  if (end === undefined) return tableRows(tables, state.views ?? [], database);
-  const table = tables[Number(tableId) - FIRST_TABLE];
+  if (end === undefined) return tableRows(state, database);
+  const table = tables.find((one, at) => tableIdOf(state, one, at) === Number(tableId));
   return table === undefined ? null : partitionRows(table);
 }
 
@@ -146,18 +149,17 @@ const databaseRows = (names: readonly string[], tables: readonly Defined[]): Tab
 });
 
 /** TablesProcDir.java */
-const tableRows = (tables: readonly Defined[], views: readonly View[], name: string): Table => ({
+const tableRows = (state: ClusterState, name: string): Table => ({
   columns: [
     ...'TableId TableName IndexNum PartitionColumnName PartitionNum State Type LastConsistencyCheckTime'.split(' '),
     ...'ReplicaCount PartitionType StoragePath'.split(' '),
   ],
   rows: [
-    ...tables.flatMap(({ database, table, type, replicas }, at) =>
-      database === name
-        ? [[FIRST_TABLE + at, table, 1, '', 1, 'NORMAL', type, 'NULL', replicas, 'UNPARTITIONED', 'NULL'].map(String)]
-        : [],
-    ),
-    ...views.flatMap(({ database, table, type }, at) =>
+    ...definedTables(state).flatMap((one, at) => {
+      const row = [tableIdOf(state, one, at), one.table, 1, '', 1, 'NORMAL', one.type, 'NULL', one.replicas];
+      return one.database === name ? [[...row, 'UNPARTITIONED', 'NULL'].map(String)] : [];
+    }),
+    ...(state.views ?? []).flatMap(({ database, table, type }, at) =>
       database === name && type === 'VIEW'
         ? [[FIRST_VIEW + at, table, 'NULL', 'NULL', 1, 'NULL', type, 'NULL', 0, 'UNPARTITIONED', 'NULL'].map(String)]
         : [],

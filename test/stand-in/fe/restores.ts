@@ -10,7 +10,7 @@ import type { Table } from './rows.ts';
 import { ROWSET, tabletFolder } from './snapshot-files.ts';
 import { SqlError } from './sql-error.ts';
 import { withViews } from './views.ts';
-import { restoredTable } from './written-tables.ts';
+import { afterNewIds, restoredTable, type WrittenTable } from './written-tables.ts';
 
 type Statement = BackupStatement & { readonly kind: 'restore' };
 
@@ -155,6 +155,13 @@ function lostFile({ address, files }: Found, kept: KeptTable, { id, state }: Res
   return lacksData ? `${local}/${ROWSET}_0.dat: No such file or directory${end}` : null;
 }
 
+/** Without its `.dcgs_snapshot`, a table comes back with NULL in each generated column that was added later. */
+function asRead({ files }: Found, kept: KeptTable): WrittenTable {
+  const { table } = kept;
+  if (files.some(name => name.startsWith(`${tabletFolder(kept)}/`) && name.includes('.dcgs_snapshot.'))) return table;
+  return { ...table, added: (table.added ?? []).map(column => ({ ...column, has_values: false })) };
+}
+
 /** Runs one round of the leader's work on restores. At the end, a job writes over the tables that are there. */
 export function runRestores(state: ClusterState, downloads: Downloads): ClusterState {
   let changed = state;
@@ -170,12 +177,12 @@ export function runRestores(state: ClusterState, downloads: Downloads): ClusterS
     if (restore.state === 'DOWNLOADING') return moved;
     try {
       const { database, replicas } = restore;
-      const tables = Object.fromEntries(
-        read.tables.map(({ to, table }) => [to, restoredTable(state, replicas, table)]),
-      );
-      const databases = { ...changed.databases, [database]: { ...changed.databases?.[database], ...tables } };
-      changed = withViews({ ...changed, databases }, database, read.views);
-      return { ...moved, finished: now(), made: Object.keys(tables) };
+      const withCopy = (sum: ClusterState, kept: Found['tables'][number]): ClusterState => {
+        const tables = { ...sum.databases?.[database], [kept.to]: restoredTable(sum, replicas, asRead(read, kept)) };
+        return afterNewIds({ ...sum, databases: { ...sum.databases, [database]: tables } });
+      };
+      changed = withViews(read.tables.reduce(withCopy, changed), database, read.views);
+      return { ...moved, finished: now(), made: read.tables.map(({ to }) => to) };
     } catch (error) {
       return cancelled(restore, error instanceof Error ? error.message : String(error));
     }

@@ -230,9 +230,9 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
       // The stand-in has none.
       return { columns: ['Name'], rows: [] };
     case 'partitionVersions':
-      return partitionRows(state, statement.database, fe.release);
+      return partitionRows(state, statement, { release: fe.release, zone: by.time_zone });
     case 'describeTable':
-      return columnRows;
+      return columnRows(state, statement);
     case 'checksum':
       return checksumRow(state, statement);
     case 'countPartitions':

@@ -43,7 +43,7 @@ export type Statement =
   | { readonly kind: 'beValues'; readonly id: string | null; readonly names: readonly string[] }
   | { readonly kind: 'setBeValue'; readonly id: string; readonly name: string; readonly value: string }
   | { readonly kind: 'setConfig'; readonly key: string; readonly value: string }
-  | { readonly kind: 'persistConfig' | 'decommissionDisk' | 'addColumn' }
+  | { readonly kind: 'persistConfig' | 'decommissionDisk' }
   | { readonly kind: 'transferLeader'; readonly node: string }
   | { readonly kind: 'select'; readonly columns: readonly string[] }
   | { readonly kind: 'killQuery'; readonly connection: number }
@@ -98,6 +98,7 @@ const warehouse = `(?:\\s+(?:INTO|FROM)\\s+WAREHOUSE\\s+\\w+)?`;
 const replicas = "get_json_string\\(PROPERTIES, '\\$\\.replication_num'\\)";
 const quotedTable = '`([^`]+)`\\.`([^`]+)`';
 const count = 'SELECT \\d+ AS part, COUNT\\(\\*\\) AS found FROM `[^`]+`\\.`[^`]+`(?: PARTITION \\(`[^`]+`\\))?';
+const hashed = "IFNULL\\(CAST\\(`\\w+` AS STRING\\), '~'\\)";
 const value = "(?:\\d+|is_role_in_session\\('\\w+'\\)|@@[\\w.]+|(?:version|current_version|now)\\(\\)|sleep\\(\\d+\\))";
 
 type Groups = readonly string[];
@@ -132,7 +133,7 @@ const grammar: readonly Rule[] = [
   ],
   [`DESC ${quotedTable}`, ([database = '', table = '']) => ({ kind: 'describeTable', database, table })],
   [
-    `SELECT COUNT\\(\\*\\) AS found, SUM\\(CAST\\(xx_hash3_64\\(IFNULL\\(CAST\\(\`id\` AS STRING\\), '~'\\)\\) AS LARGEINT\\)\\) AS hash FROM ${quotedTable}(?: PARTITION \\(\`[^\`]+\`\\))?`,
+    `SELECT COUNT\\(\\*\\) AS found, SUM\\(CAST\\(xx_hash3_64\\(${hashed}(?:, ${hashed})*\\) AS LARGEINT\\)\\) AS hash FROM ${quotedTable}(?: PARTITION \\(\`[^\`]+\`\\))?`,
     ([database = '', table = '']) => ({ kind: 'checksum', database, table }),
   ],
   ['SHOW TABLET (\\d+)', ([id = '']) => ({ kind: 'showTablet', id: Number(id) })],
@@ -154,7 +155,6 @@ const grammar: readonly Rule[] = [
   ],
   [`ADMIN SET FRONTEND CONFIG \\( ?${str} ?= ?${str} ?\\) WITH PERSISTENT`, () => ({ kind: 'persistConfig' }), '3.5.0'],
   [`ALTER SYSTEM DECOMMISSION DISK ${list} ON BACKEND ${str}`, () => ({ kind: 'decommissionDisk' }), '3.5.0'],
-  ['ALTER TABLE \\S+ ADD COLUMN .+', () => ({ kind: 'addColumn' })],
   [
     `ALTER SYSTEM TRANSFER LEADER TO ${str}(?: FORCE)?`,
     ([node = '']) => ({ kind: 'transferLeader', node }),

@@ -1,11 +1,23 @@
+import { now } from '../process/clock.ts';
+import { scaled } from '../process/pace.ts';
 import { asks, type CatalogRule, changes, NAME, plain, propertiesIn, TABLE, table } from './catalog-rule.ts';
+import type { ClusterState } from './cluster-state.ts';
 import { onSystem, onTable } from './privileges.ts';
 import { setReplicas } from './replicas.ts';
 import { needsBackend } from './schema-tables.ts';
 import { analyzing } from './sql-error.ts';
-import { alterTables, withTable } from './written-tables.ts';
+import { afterNewIds, alterTables, newIds, type WrittenTable, withNextVersion, withTable } from './written-tables.ts';
 
 const named = (database?: string, name?: string) => ({ database: plain(database), table: plain(name) });
+
+function existingIn(state: ClusterState, database?: string, name?: string): WrittenTable {
+  const found = state.databases?.[plain(database)]?.[plain(name)];
+  if (found === undefined) throw analyzing(`Unknown table '${plain(database)}.${plain(name)}'`);
+  return found;
+}
+
+/** A table of some size. */
+const schemaChangeMs = scaled(60_000);
 
 /** Whatever columns a table has, the stand-in keeps one number for each row: its `id`. */
 export const TABLE_RULES: readonly CatalogRule[] = [
@@ -42,15 +54,57 @@ export const TABLE_RULES: readonly CatalogRule[] = [
     `DELETE FROM ${TABLE} WHERE id > (\\d+)`,
     ([database, name, last]) =>
       changes(onTable(named(database, name), 'DELETE'), state =>
-        withTable(state, named(database, name), one => ({ ...one, rows: one.rows.filter(row => row <= Number(last)) })),
+        withTable(state, named(database, name), one => ({
+          ...withNextVersion(one),
+          rows: one.rows.filter(row => row <= Number(last)),
+        })),
       ),
+  ],
+  [
+    `TRUNCATE TABLE ${TABLE}`,
+    ([database, name]) =>
+      changes(onTable(named(database, name), 'DELETE'), state => {
+        const { partition } = newIds(state);
+        return afterNewIds(
+          withTable(state, named(database, name), one => ({ ...one, rows: [], behind: {}, partition })),
+        );
+      }),
+  ],
+  // A change of columns leaves the version of a partition alone. DESC shows it at once; only the metrics show a job.
+  [
+    `ALTER TABLE ${TABLE} ADD COLUMN (${NAME}) (\\w+)( AS .+)?`,
+    ([database, name, column, type = '', expression]) =>
+      changes(onTable(named(database, name), 'ALTER'), state => {
+        const added = { name: plain(column), type: type.toLowerCase(), has_values: expression !== undefined };
+        const altering = { ...state, altering_until: now() + schemaChangeMs };
+        return withTable(altering, named(database, name), one => ({ ...one, added: [...(one.added ?? []), added] }));
+      }),
+  ],
+  [
+    `ALTER TABLE ${TABLE} DROP COLUMN (${NAME})`,
+    ([database, name, column]) =>
+      changes(onTable(named(database, name), 'ALTER'), state =>
+        withTable(state, named(database, name), one => ({
+          ...one,
+          added: (one.added ?? []).filter(added => added.name !== plain(column)),
+        })),
+      ),
+  ],
+  [
+    `SELECT COUNT\\((\\w+)\\) AS filled FROM ${TABLE}`,
+    ([column, database, name]) =>
+      asks(onTable(named(database, name), 'SELECT'), state => {
+        const { rows, added = [] } = existingIn(state, database, name);
+        const hasValues = column === 'id' || added.find(one => one.name === column)?.has_values;
+        if (hasValues === undefined) throw analyzing(`Column '${column}' cannot be resolved`);
+        return table('filled', [[String(hasValues ? rows.length : 0)]]);
+      }),
   ],
   [
     `SELECT \\*(?:, [^,]+)? FROM ${TABLE} ORDER BY id`,
     ([database, name]) =>
       asks(onTable(named(database, name), 'SELECT'), state => {
-        const found = state.databases?.[plain(database)]?.[plain(name)];
-        if (found === undefined) throw analyzing(`Unknown table '${plain(database)}.${plain(name)}'`);
+        const found = existingIn(state, database, name);
         return table(
           'id',
           found.rows.toSorted((a, b) => a - b).map(row => [String(row)]),

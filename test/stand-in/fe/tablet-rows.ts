@@ -1,5 +1,5 @@
 import type { ClusterState } from './cluster-state.ts';
-import { databasesOf, definedTables, FIRST_DATABASE, FIRST_TABLE, PARTITION, tabletsOf } from './replicas.ts';
+import { databasesOf, definedTables, FIRST_DATABASE, PARTITION, tableIdOf, tabletsOf } from './replicas.ts';
 import type { Table } from './rows.ts';
 
 const INDEX = 12_002;
@@ -8,7 +8,7 @@ const allTablets = (state: ClusterState) =>
   definedTables(state).flatMap((table, at) => {
     const ids = {
       database_id: FIRST_DATABASE + databasesOf(state).indexOf(table.database),
-      table_id: FIRST_TABLE + at,
+      table_id: tableIdOf(state, table, at),
     };
     return tabletsOf(state, table).map(tablet => ({ ...tablet, ...table, ...ids, copies: tablet.replicas }));
   });

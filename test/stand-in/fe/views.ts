@@ -24,7 +24,7 @@ export const withViews = (state: ClusterState, database: string, views: readonly
   views: [...(state.views ?? []), ...views.map(view => ({ ...view, database }))],
 });
 
-const isThere = (state: ClusterState, database: string, name: string): boolean =>
+export const isThere = (state: ClusterState, database: string, name: string): boolean =>
   [...definedTables(state), ...(state.views ?? [])].some(one => one.database === database && one.table === name);
 
 /** The row of SHOW CREATE TABLE, whose columns depend on what it is. */

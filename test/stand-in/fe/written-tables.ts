@@ -1,4 +1,4 @@
-import { randomInt } from 'node:crypto';
+import { now } from '../process/clock.ts';
 import { isBlacklisted } from './blacklist.ts';
 import { type ClusterState, majorityOf, serves } from './cluster-state.ts';
 import type { Table } from './rows.ts';
@@ -13,11 +13,48 @@ export interface WrittenTable {
   readonly rows: readonly number[];
   /** Without `replication_num`. */
   readonly properties?: Readonly<Record<string, string>>;
-  /** Of its one partition. */
-  readonly partition_id?: number;
+  readonly id: number;
+  readonly partition: Partition;
+  /** The columns of ADD COLUMN, beside `id`. */
+  readonly added?: readonly AddedColumn[];
   /** By id of a BE, how many of the newest rows its replica lacks, because it was away when they were written. */
   readonly behind?: Readonly<Record<number, number>>;
 }
+
+/** A table has one. */
+export interface Partition {
+  readonly id: number;
+  /** 1 when it is new; each load and each DELETE makes another one. */
+  readonly version: number;
+  /** When it got that version, in ms. */
+  readonly time: number;
+}
+
+export interface AddedColumn {
+  readonly name: string;
+  readonly type: string;
+  /** A generated column has a value in each row, and any other is NULL. */
+  readonly has_values: boolean;
+}
+
+/** Tables, partitions, jobs and BEs get their ids from one counter. A table takes ids for its index and its tablet too. */
+const IDS_PER_TABLE = 5;
+
+/** Returns the state in which the ids of `newIds` are taken. */
+export const afterNewIds = (state: ClusterState): ClusterState => ({
+  ...state,
+  next_id: state.next_id + IDS_PER_TABLE,
+});
+
+export const newIds = ({ next_id }: ClusterState): Pick<WrittenTable, 'id' | 'partition'> => ({
+  id: next_id + 1,
+  partition: { id: next_id + 3, version: 1, time: now() },
+});
+
+export const withNextVersion = (table: WrittenTable): WrittenTable => ({
+  ...table,
+  partition: { ...table.partition, version: table.partition.version + 1, time: now() },
+});
 
 /** Returns the state after a statement about tables; throws SqlError with StarRocks' text if it refuses. */
 export function alterTables(state: ClusterState, statement: TableStatement): ClusterState {
@@ -36,7 +73,6 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
   if (statement.kind === 'dropTable') return { ...state, databases: { ...state.databases, [database]: rest } };
   const having = (changed: WrittenTable) => ({
     ...state,
-    // Each keeps its place, and with it its id.
     databases: { ...state.databases, [database]: { ...tables, [statement.table]: changed } },
   });
   switch (statement.kind) {
@@ -53,15 +89,11 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
     case 'createTable': {
       if (table !== undefined) return state;
       const { replication_num: replicas = '3', ...properties } = statement.properties;
-      return having({
-        backends: placed(state, Number(replicas)),
-        rows: [],
-        properties,
-        partition_id: newPartitionId(),
-      });
+      return afterNewIds(having({ backends: placed(state, Number(replicas)), rows: [], properties, ...newIds(state) }));
     }
     case 'insertRow': {
-      const { backends, rows, behind = {} } = existing(table, statement.table);
+      const written = withNextVersion(existing(table, statement.table));
+      const { backends, rows, behind = {} } = written;
       needsNode(state);
       const chosen = aliveOf(state, backends).filter(id => !isBlacklisted(id));
       if (state.run_mode === 'shared_nothing' && chosen.length < majorityOf(backends.length))
@@ -69,8 +101,7 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
       const away = backends.filter(id => isBlacklisted(id) || !state.backends.some(be => be.id === id && serves(be)));
       const late = backends.filter(id => away.includes(id) || behind[id] !== undefined);
       return having({
-        ...table,
-        backends,
+        ...written,
         rows: [...rows, statement.row],
         behind: Object.fromEntries(late.map(id => [id, (behind[id] ?? 0) + 1])),
       });
@@ -78,19 +109,18 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
   }
 }
 
-/** Exchanges two names. Each table keeps its place, and with it its id. */
+/** Exchanges two names. Each table keeps its place. */
 export const renamed = <T>(tables: Readonly<Record<string, T>>, one: string, other: string): Record<string, T> =>
   Object.fromEntries(
     Object.entries(tables).map(([name, table]) => [name === one ? other : name === other ? one : name, table]),
   );
 
-/** Only the leader makes one, and each is another. */
-const newPartitionId = (): number => 10 * randomInt(100_000, 1_000_000_000);
-
-/** It leaves its colocation group (RestoreJob.java). */
-export function restoredTable(state: ClusterState, replicas: number, { rows, properties }: WrittenTable): WrittenTable {
-  const { colocate_with: _, ...kept } = properties ?? {};
-  return { backends: placed(state, replicas), rows, properties: kept, partition_id: newPartitionId() };
+/** It gets new ids, keeps its version with that version's time, and leaves its colocation group (RestoreJob.java). */
+export function restoredTable(state: ClusterState, replicas: number, table: WrittenTable): WrittenTable {
+  const { colocate_with: _, ...properties } = table.properties ?? {};
+  const ids = newIds(state);
+  const partition = { ...table.partition, id: ids.partition.id };
+  return { ...table, id: ids.id, partition, backends: placed(state, replicas), behind: {}, properties };
 }
 
 /** Throws SqlError if there is no such table. */

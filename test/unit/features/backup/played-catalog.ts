@@ -6,7 +6,7 @@ import type { Table } from '../../../stand-in/fe/rows.ts';
 import { SqlError } from '../../../stand-in/fe/sql-error.ts';
 import { parseStatement, type Statement } from '../../../stand-in/fe/statement.ts';
 import { viewsOf, withViews } from '../../../stand-in/fe/views.ts';
-import { restoredTable } from '../../../stand-in/fe/written-tables.ts';
+import { newIds, restoredTable } from '../../../stand-in/fe/written-tables.ts';
 import type { Answer } from '../../remote/starrocks/fake-fe.ts';
 import { transcript } from '../../remote/starrocks/transcript.ts';
 import { fe, starrocks } from './cluster-with-bucket.ts';
@@ -120,7 +120,7 @@ export class PlayedCatalog {
     const tables = statement.tables ?? Object.keys(saved).map(table => ({ from: table, to: table }));
     const made = tables.map(({ from, to }) => [
       to,
-      restoredTable(this.#state, replicas, saved[from] ?? { backends: [], rows: [] }),
+      restoredTable(this.#state, replicas, saved[from] ?? { backends: [], rows: [], ...newIds(this.#saved) }),
     ]);
     const { databases } = this.#state;
     const all = { ...databases, [database]: { ...databases?.[database], ...Object.fromEntries(made) } };
