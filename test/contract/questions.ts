@@ -158,7 +158,7 @@ const SETTINGS: readonly Question[] = [
     where: ['NAME', /^(local_library_dir|s3_compatible_fs_list|plugin_path|datacache_skip_read_factor|min_file_.*)$/],
   },
   {
-    sql: mutableBeSettingsStatement(['sys_log_level', 'be_port', 'no_such']),
+    sql: `${mutableBeSettingsStatement(['sys_log_level', 'be_port', 'no_such'])} LIMIT 1000000`,
     values: 'NAME VALUE DEFAULT',
     forms: 'BE_ID',
     where: ['NAME', /^(sys_log_level|be_port|tablet_max_versions|streaming_load_max_mb|write_buffer_size)$/],

@@ -1,5 +1,9 @@
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { dialTcp } from '#deploy/remote/ssh/tcp.ts';
+import { readGlobalVariables } from '#deploy/remote/starrocks/global-variables.ts';
+import { logInToFe } from '#deploy/remote/starrocks/login.ts';
+import { writingVariables } from '#deploy/remote/starrocks/session-variables.ts';
 import { bootstrap, type Machine, openSite, type Site } from './machine.ts';
 
 let site: Site;
@@ -42,6 +46,36 @@ it('reports errors with 1064 and keeps the connection', async () => {
   const [rows] = await connection.query('SELECT 1');
   expect(rows).toEqual([{ '1': '1' }]);
   await connection.end();
+});
+
+it('runs every statement of a query, although the client has not asked for that', async () => {
+  const connection = await createConnection({ host: follower.address, port: 9030, user: 'root' });
+  const [results] = await connection.query("SELECT 1; CREATE DATABASE second; SHOW DATABASES LIKE 'second'");
+  expect(results).toMatchObject([[{ '1': '1' }], { affectedRows: 0 }, [expect.anything()]]);
+  await expect(connection.query('DROP DATABASE IF EXISTS second; NONSENSE')).rejects.toThrow('syntax error');
+  expect(await leader.sql("SHOW DATABASES LIKE 'second'")).toHaveLength(1);
+  await connection.end();
+});
+
+it("cuts queries at a global sql_select_limit, but not those of the program's connections", async () => {
+  await follower.sql('SET GLOBAL sql_select_limit = 0');
+  await follower.sql("SET GLOBAL sql_mode = 'PIPES_AS_CONCAT'");
+  expect([await follower.sql('SELECT 1'), await follower.sql('SELECT 1 LIMIT 1')]).toEqual([[], [{ '1': '1' }]]);
+  const connect = () => dialTcp(follower.address, 9030, 10_000);
+  // This release has no insert_timeout.
+  const session = writingVariables(10_000);
+  const { sql } = await logInToFe({ connect, user: 'root', password: null, timeoutMs: 10_000, session });
+  expect(await sql.query('SELECT 1')).toHaveLength(1);
+  await sql.query('SET GLOBAL sql_select_limit = 0');
+  expect(await sql.query('SELECT 1')).toHaveLength(1);
+  expect(Object.fromEntries(await readGlobalVariables(sql))).toMatchObject({
+    sql_select_limit: { value: '0', isDefault: false },
+    sql_mode: { value: 'PIPES_AS_CONCAT', isDefault: false },
+    query_timeout: { value: '300', isDefault: true },
+  });
+  for (const name of ['sql_select_limit', 'sql_mode']) await sql.query(`SET GLOBAL ${name} = DEFAULT`);
+  expect((await readGlobalVariables(sql)).get('sql_mode')).toEqual({ value: 'ONLY_FULL_GROUP_BY', isDefault: true });
+  sql.close();
 });
 
 it('ends a query by the number of its connection, which only its own FE knows', async () => {

@@ -7,6 +7,8 @@ export interface Sender {
   readonly user: string;
   /** Of its last USE. */
   readonly database?: string | undefined;
+  /** Its variables that may differ from those of a new cluster. */
+  readonly variables?: Readonly<Record<string, string>>;
 }
 
 /** A statement about users, rights, views, groups or variables. It brings what it does. */

@@ -67,15 +67,13 @@ function needOf(statement: Statement, name: string): Need {
     case 'select':
     case 'killQuery':
     case 'nothing':
-    case 'forwardToLeader':
-    case 'timeZone':
+    case 'setSession':
     case 'thinTables':
     case 'showVolumes':
     case 'showWarehouses':
     case 'databaseNames':
     case 'use':
     case 'whoAmI':
-    case 'countInData':
     case 'partitionVersions':
     case 'clusterSnapshots':
       return onSystem();

@@ -42,15 +42,14 @@ export interface Session {
   readonly client: string;
   readonly connection: number;
   time_zone: string;
-  forward_to_leader: boolean;
+  /** The values that may differ from a new cluster's: the global ones at the time of the login, then those of SET. */
+  readonly variables: Record<string, string>;
   /** Of its last USE. */
   database?: string | undefined;
-  /** COUNT(*) never takes the numbers that the FE has stored. */
-  counts_in_data?: boolean;
 }
 
 /** The part of a session that the leader needs for a forwarded statement. */
-export type Asker = Readonly<Pick<Session, 'user' | 'time_zone' | 'database'>>;
+export type Asker = Readonly<Pick<Session, 'user' | 'time_zone' | 'database' | 'variables'>>;
 
 const local: ReadonlySet<Statement['kind']> = new Set([
   'showBlacklist',
@@ -61,12 +60,10 @@ const local: ReadonlySet<Statement['kind']> = new Set([
   'showRestore',
   'select',
   'killQuery',
-  'forwardToLeader',
-  'timeZone',
+  'setSession',
   'use',
   'executeAs',
   'whoAmI',
-  'countInData',
   'nothing',
 ]);
 
@@ -82,18 +79,33 @@ const RUN_ON_BACKENDS: ReadonlySet<Statement['kind']> = new Set([
 
 /** Runs a statement where StarRocks runs it: on this FE or on the leader. Throws SqlError. */
 export async function execute(session: Session, sql: string): Promise<Result> {
+  const result = await executeWithoutLimit(session, sql);
+  // SET GLOBAL changes the session too (VariableMgr.setSystemVariable).
+  const global = /^\s*SET\s+GLOBAL\s+`?(\w+)/i.exec(sql)?.[1] ?? '';
+  const value = session.fe.replication.state?.variables?.[global];
+  if (value !== undefined) session.variables[global] = value;
+  // The limit cuts only queries, and only those without a LIMIT of their own (RelationTransformer.java).
+  if (result === null || !/^\s*SELECT\b/i.test(sql) || /\bLIMIT \d+\s*;?\s*$/i.test(sql)) return result;
+  return { ...result, rows: result.rows.slice(0, Number(session.variables['sql_select_limit'] ?? Infinity)) };
+}
+
+const isSet = ({ variables }: Session, name: string, byDefault: string): boolean =>
+  /^(true|1|on)$/i.test(variables[name] ?? byDefault);
+
+async function executeWithoutLimit(session: Session, sql: string): Promise<Result> {
   const statement = parse(sql, session.fe.release);
   authorize(session.fe.replication.state ?? emptyState, session.user, statement);
   const nodes = await nodesIn(statement, session.fe);
-  const here = local.has(statement.kind) || (statement.kind === 'showProc' && !session.forward_to_leader);
+  const here =
+    local.has(statement.kind) || (statement.kind === 'showProc' && !isSet(session, 'forward_to_leader', 'false'));
   if (here) return answerHere(session, statement);
   if (RUN_ON_BACKENDS.has(statement.kind)) await reachBackends(session.fe);
-  const { fe, user, time_zone, database } = session;
-  if (statement.kind === 'countPartitions' && session.counts_in_data !== true) {
+  const { fe, user, time_zone, database, variables } = session;
+  if (statement.kind === 'countPartitions' && isSet(session, 'enable_rewrite_simple_agg_to_meta_scan', 'true')) {
     const stored = storedCounts(fe.replication.state ?? emptyState, statement.parts);
     if (stored !== null) return stored;
   }
-  const by = { user, time_zone, database };
+  const by = { user, time_zone, database, variables };
   return fe.replication.isLeader ? lead(fe, by, statement, nodes) : forwardToLeader(fe, by, sql);
 }
 
@@ -106,7 +118,8 @@ export async function executeForwarded(fe: FrontendProcess, by: Asker, sql: stri
   return lead(fe, by, statement, await nodesIn(statement, fe));
 }
 
-function parse(sql: string, release: string): Statement {
+/** Throws SqlError if the FE does not understand a statement. */
+export function parse(sql: string, release: string): Statement {
   try {
     return parseStatement(sql, release);
   } catch (error) {
@@ -160,17 +173,21 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
       return null;
     case 'whoAmI':
       return whoAmI(fe.replication.state ?? emptyState, session.user);
-    case 'countInData':
-      session.counts_in_data = true;
-      return null;
-    case 'forwardToLeader':
-      session.forward_to_leader = /^(true|1|on)$/i.test(statement.value);
-      return null;
-    case 'timeZone':
-      session.time_zone = knownZone(statement.zone);
+    case 'setSession':
+      setVariables(session, statement.values);
       return null;
     default:
       return null;
+  }
+}
+
+function setVariables(session: Session, values: Readonly<Record<string, string | null>>): void {
+  if ('insert_timeout' in values && /^([12]|3\.[0-3])\./.test(session.fe.release))
+    throw analyzing("Unknown system variable 'insert_timeout'");
+  if ('time_zone' in values) session.time_zone = knownZone(values['time_zone'] ?? ownZone);
+  for (const [name, value] of Object.entries(values)) {
+    if (value === null) delete session.variables[name];
+    else session.variables[name] = value;
   }
 }
 

@@ -17,7 +17,8 @@ import { audit } from './audit.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import { isExiting } from './graceful-exit.ts';
 import { connections } from './kill.ts';
-import { execute, type Result, type Session, serverVersion } from './session.ts';
+import { execute, parse, type Result, type Session, serverVersion } from './session.ts';
+import { statementsOf } from './several-statements.ts';
 import { cancelStatement, reachThread } from './silence.ts';
 import { SqlError } from './sql-error.ts';
 
@@ -26,8 +27,10 @@ const capabilities = 0x4 | 0x8 | 0x200 | 0x8000 | 0x80000 | 0x100000 | 0x200000;
 const pluginAuthLenenc = 0x200000;
 const connectWithDb = 0x8;
 const plugin = 'mysql_native_password';
-const ok = Buffer.from([0, 0, 0, 0, 0, 0, 0]);
-const endOfRows = Buffer.from([0xfe, 0, 0, 0, 0]);
+const MORE_RESULTS_EXIST = 0x8;
+const okWith = (status: number): Buffer => Buffer.from([0, 0, 0, status, 0, 0, 0]);
+const ok = okWith(0);
+const endOfRows = (status: number): Buffer => Buffer.from([0xfe, 0, 0, status, 0]);
 
 /** Clients that are connected, with the time of the last answer, in ms. One that has asked nothing yet is new. */
 type Clients = Map<Socket, 'new' | 'busy' | number>;
@@ -77,7 +80,8 @@ async function serve(fe: FrontendProcess, socket: Socket, id: number, clients: C
   const client = `${socket.remoteAddress}:${socket.remotePort}`;
   connections.add(id);
   socket.once('close', () => connections.delete(id));
-  const session: Session = { fe, user, client, connection: id, time_zone: ownZone, forward_to_leader: false };
+  const variables = { ...fe.replication.state?.variables };
+  const session: Session = { fe, user, client, connection: id, time_zone: ownZone, variables };
   for (;;) {
     stream.restart();
     const packet = await stream.receive();
@@ -187,10 +191,17 @@ async function query(session: Session, stream: PacketStream, sql: string): Promi
   const { fe, user, client } = session;
   const begun = now();
   try {
-    const result = await execute(session, sql);
-    audit(fe, sql, { user, client, begun, error: null });
-    if (result === null) stream.send(ok);
-    else sendRows(stream, result);
+    const statements = statementsOf(sql);
+    // A syntax error in one statement keeps all from running.
+    for (const statement of statements.slice(1)) parse(statement, fe.release);
+    for (const [at, statement] of statements.entries()) {
+      const result = await execute(session, statement);
+      const isLast = at === statements.length - 1;
+      if (isLast) audit(fe, sql, { user, client, begun, error: null });
+      const status = isLast ? 0 : MORE_RESULTS_EXIST;
+      if (result === null) stream.send(okWith(status));
+      else sendRows(stream, result, status);
+    }
   } catch (error) {
     const sent = error instanceof SqlError ? error : new SqlError(`Unexpected exception: ${String(error)}`);
     audit(fe, sql, { user, client, begun, error: 'ANALYSIS_ERR' });
@@ -198,12 +209,12 @@ async function query(session: Session, stream: PacketStream, sql: string): Promi
   }
 }
 
-function sendRows(stream: PacketStream, result: NonNullable<Result>): void {
+function sendRows(stream: PacketStream, result: NonNullable<Result>, status: number): void {
   stream.send(lengthEncodedNumber(result.columns.length));
   for (const column of result.columns) stream.send(columnDefinition(column));
-  stream.send(endOfRows);
+  stream.send(endOfRows(status));
   for (const row of result.rows) stream.send(Buffer.concat(row.map(lengthEncoded)));
-  stream.send(endOfRows);
+  stream.send(endOfRows(status));
 }
 
 /** Every column is a string of utf8. */

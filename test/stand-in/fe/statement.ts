@@ -47,8 +47,8 @@ export type Statement =
   | { readonly kind: 'transferLeader'; readonly node: string }
   | { readonly kind: 'select'; readonly columns: readonly string[] }
   | { readonly kind: 'killQuery'; readonly connection: number }
-  | { readonly kind: 'timeZone'; readonly zone: string }
-  | { readonly kind: 'forwardToLeader'; readonly value: string }
+  /** Values by name; null for DEFAULT. */
+  | { readonly kind: 'setSession'; readonly values: Readonly<Record<string, string | null>> }
   | { readonly kind: 'addFrontend' | 'dropFrontend'; readonly role: 'FOLLOWER' | 'OBSERVER'; readonly node: string }
   | { readonly kind: 'modifyFrontendHost' | 'modifyBackendHost'; readonly from: string; readonly to: string }
   | { readonly kind: 'addBackends' | 'dropBackends'; readonly type: Backend['kind']; readonly nodes: readonly string[] }
@@ -57,7 +57,7 @@ export type Statement =
   | { readonly kind: 'setPassword'; readonly user: string | null; readonly password_hash: string }
   | { readonly kind: 'executeAs'; readonly user: string }
   | { readonly kind: 'use'; readonly database: string }
-  | { readonly kind: 'whoAmI' | 'countInData' }
+  | { readonly kind: 'whoAmI' }
   | { readonly kind: 'databaseNames'; readonly name: string }
   | { readonly kind: 'replicas'; readonly database: string; readonly table: string }
   | { readonly kind: 'countRows'; readonly database: string; readonly table: string; readonly last: number }
@@ -95,6 +95,7 @@ const list = `((?:"[^"]*"|'[^']*')(?:\\s*,\\s*(?:"[^"]*"|'[^']*'))*)`;
 const account = `(?:'([^']*)'|"([^"]*)"|(\\w+))(?:@(?:'[^']*'|"[^"]*"))?`;
 const warehouse = `(?:\\s+(?:INTO|FROM)\\s+WAREHOUSE\\s+\\w+)?`;
 
+const assignment = `(?!password\\b)\\w+ ?= ?(?:'[^']*'|"[^"]*"|\\w+)`;
 const replicas = "get_json_string\\(PROPERTIES, '\\$\\.replication_num'\\)";
 const quotedTable = '`([^`]+)`\\.`([^`]+)`';
 const count = 'SELECT \\d+ AS part, COUNT\\(\\*\\) AS found FROM `[^`]+`\\.`[^`]+`(?: PARTITION \\(`[^`]+`\\))?';
@@ -210,15 +211,16 @@ const grammar: readonly Rule[] = [
   [`EXECUTE AS ${account} WITH NO REVERT`, ([user = '']) => ({ kind: 'executeAs', user })],
   ['SELECT CURRENT_USER\\(\\) AS who, CURRENT_ROLE\\(\\) AS roles', () => ({ kind: 'whoAmI' })],
   ['USE `?(\\w+)`?', ([database = '']) => ({ kind: 'use', database })],
-  ['SET enable_rewrite_simple_agg_to_meta_scan ?= ?false', () => ({ kind: 'countInData' })],
-  ['SET(?: SESSION)? forward_to_leader ?= ?(\\w+)', ([value = '']) => ({ kind: 'forwardToLeader', value })],
-  [`SET(?: SESSION)? time_zone ?= ?${str}`, ([zone = '']) => ({ kind: 'timeZone', zone })],
+  [
+    `SET(?: SESSION)? (${assignment}(?: ?, ?${assignment})*)`,
+    ([text = '']) => ({ kind: 'setSession', values: assignedValues(text) }),
+  ],
   [
     'SELECT BE_ID, NAME, VALUE, `DEFAULT` FROM information_schema\\.be_configs WHERE VALUE <> `DEFAULT` LIMIT (\\d+)',
     ([limit = '']) => ({ kind: 'beSettings', limit: Number(limit) }),
   ],
   [
-    `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema\\.be_configs WHERE MUTABLE AND \\(VALUE <> \`DEFAULT\` OR NAME IN \\(${list}\\)\\) LIMIT \\d+`,
+    `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema\\.be_configs WHERE MUTABLE AND \\(VALUE <> \`DEFAULT\` OR NAME IN \\(${list}\\)\\)(?: LIMIT \\d+)?`,
     ([names = '']) => ({ kind: 'runningBeValues', names: strings(names) }),
   ],
   [
@@ -279,7 +281,7 @@ const grammar: readonly Rule[] = [
     ([database = '', table = '']) => ({ kind: 'replicas', database, table }),
   ],
   [`SELECT (${value}(?: ?, ?${value})*)(?: LIMIT 1)?`, ([list = '']) => ({ kind: 'select', columns: columns(list) })],
-  ['(?:SET (?:NAMES|SESSION|@@|[a-z_]+ ?=)|USE ).*', () => ({ kind: 'nothing' })],
+  ['(?:SET (?:NAMES|SESSION|CATALOG|@@|[a-z_]+ ?=)|USE ).*', () => ({ kind: 'nothing' })],
 ];
 
 const whole = (pattern: string, flags: string): RegExp =>
@@ -331,5 +333,12 @@ const columns = (text: string): readonly string[] =>
   );
 const strings = (text: string): readonly string[] =>
   [...text.matchAll(/"([^"]*)"|'([^']*)'/g)].map(match => match[1] ?? match[2] ?? '');
+const assignedValues = (text: string): Record<string, string | null> =>
+  Object.fromEntries(
+    Array.from(text.matchAll(/(\w+)\s*=\s*('[^']*'|"[^"]*"|\w+)/g), ([, name = '', value = '']) => [
+      name.toLowerCase(),
+      /^default$/i.test(value) ? null : plain(value),
+    ]),
+  );
 const feRole = (text: string): 'FOLLOWER' | 'OBSERVER' => (text.toUpperCase() === 'OBSERVER' ? 'OBSERVER' : 'FOLLOWER');
 const nodeType = (text: string): Backend['kind'] => (text.toUpperCase() === 'BACKEND' ? 'backend' : 'compute node');

@@ -3,13 +3,14 @@ import type { ClusterState } from './cluster-state.ts';
 import { onSystem } from './privileges.ts';
 import { analyzing, SqlError } from './sql-error.ts';
 
-/** Some of the 385 global variables, with their values in a new cluster. They change nothing that the stand-in does. */
+/** Some of the 385 global variables, with their values in a new cluster. Only sql_select_limit has an effect. */
 const NEW: Readonly<Record<string, string>> = {
   activate_all_roles_on_login: 'false',
   enable_adaptive_sink_dop: 'true',
   enable_profile: 'false',
   query_timeout: '300',
   sql_mode: 'ONLY_FULL_GROUP_BY',
+  sql_select_limit: '9223372036854775807',
   time_zone: 'Etc/UTC',
 };
 
@@ -33,7 +34,8 @@ function asStored(name: string, value: string): string {
   if (name === 'sql_mode') return value.toUpperCase().split(',').sort().join();
   if (name === 'time_zone') return zone(value);
   if (!/^-?\d+$/.test(value)) throw analyzing(`${name} is not a number`);
-  if (Number(value) < 1) throw analyzing(`${name} must be equal or greater than 1`);
+  const least = name === 'sql_select_limit' ? 0 : 1;
+  if (Number(value) < least) throw analyzing(`${name} must be equal or greater than ${least}`);
   return value;
 }
 
@@ -50,10 +52,11 @@ export const VARIABLE_RULES: readonly CatalogRule[] = [
   [
     'SHOW VERBOSE VARIABLES',
     () =>
-      asks(onSystem(), state =>
+      asks(onSystem(), (_, { variables = {} }) =>
         table(
           'Variable_name Value Default_value Is_changed',
-          valuesOf(state).map(([name, value]) => {
+          Object.entries(NEW).map(([name, inNew]) => {
+            const value = variables[name] ?? inNew;
             const byDefault = DEFAULTS[name] ?? NEW[name] ?? '';
             return [name, value, byDefault, value === (name === 'sql_mode' ? NEW[name] : byDefault) ? '0' : '1'];
           }),

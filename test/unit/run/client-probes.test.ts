@@ -56,8 +56,9 @@ it('begins with the first operation that stops a node, and keeps one session for
   expect(first.open()).toBe(0);
   await restart('starrocks-be');
   await isAsked(first, 12);
-  const ofEach = ['SELECT 1', 'SET forward_to_leader = true', "SHOW PROC '/'"];
+  const ofEach = ['SELECT 1', "SHOW PROC '/'"];
   expect(new Set(first.statements)).toEqual(new Set([...ofEach, BACKEND_PROBE_SQL]));
+  expect(first.sessions.filter(sql => sql.includes('forward_to_leader = true'))).toHaveLength(1);
   expect([first.open(), second.open()]).toEqual([3, 2]);
   const none = { count: 0, longest_seconds: 0, leader: null };
   const be_reads = { tried: expect.any(Number), failed: 0, pauses: none };

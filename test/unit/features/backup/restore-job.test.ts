@@ -88,6 +88,6 @@ it.each([
 it('no session counts rows by the stored numbers of an FE', async () => {
   rows = [row('FINISHED')];
   await ended();
-  for (const { statements } of [follower, leader])
-    expect(statements).toContain('SET enable_rewrite_simple_agg_to_meta_scan = false');
+  for (const { sessions } of [follower, leader])
+    expect(sessions).toEqual([expect.stringContaining('enable_rewrite_simple_agg_to_meta_scan = false')]);
 });

@@ -23,7 +23,11 @@ export interface FakeFe {
   /** A user that does not exist. */
   missing: string;
   answer: (sql: string) => Answer;
-  /** Every statement that arrived. */
+  /** The answer to the statement with which the program sets the variables of its session. */
+  answerSession: (sql: string) => Answer;
+  /** Every such statement that arrived. */
+  readonly sessions: string[];
+  /** Every other statement that arrived. */
   readonly statements: string[];
   /** Connections that are open now. */
   readonly open: () => number;
@@ -63,7 +67,8 @@ function nativeToken(password: string, scramble: Buffer): Buffer {
 /** What speaks the MySQL protocol as an FE does, on a port of 127.0.0.1, with answers that the test decides. */
 export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Promise<FakeFe> {
   const sockets = new Set<Socket>();
-  const fe = { password: '', missing: '', answer, statements: [] as string[] };
+  const answerSession: FakeFe['answerSession'] = () => 'ok';
+  const fe = { password: '', missing: '', answer, answerSession, sessions: [] as string[], statements: [] as string[] };
   let id = 0;
   const server = createServer(connection => {
     const side = connection as unknown as ServerSide;
@@ -96,8 +101,9 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
       },
     });
     const take = (sql: string) => {
-      fe.statements.push(sql);
-      respond(side, fe.answer(sql));
+      const isOfSession = /^SET \w+ = .*, sql_select_limit = /.test(sql);
+      (isOfSession ? fe.sessions : fe.statements).push(sql);
+      respond(side, isOfSession ? fe.answerSession(sql) : fe.answer(sql));
     };
     side.on('query', take);
     // mysql2's server tells of the text `SET …` as of a statement to prepare.

@@ -59,8 +59,8 @@ test('the tablet statistic is asked of the leader, for a follower may lag', asyn
   expect(follower.statements).toContain('SET forward_to_leader = true');
   const leader = await fe();
   await observeCluster([ask('10.88.0.13', leader)], options);
+  expect(leader.sessions).toEqual([expect.stringContaining("time_zone = '+00:00'")]);
   expect(leader.statements).toEqual([
-    "SET time_zone = '+00:00'",
     'SHOW FRONTENDS',
     'SHOW BACKENDS',
     'SHOW COMPUTE NODES',

@@ -19,9 +19,9 @@ beforeEach(async () => {
   fe = await fakeFe(statement => (statement === INSERT ? (answers.shift() ?? 'ok') : 'ok'));
   session = new SqlSession({
     logIn: () => connectSql(fe.connect, { user: 'root', password: null, queryTimeoutMs: 10_000 }),
-    settings: ['USE a'],
     disconnectsAfter: isTransientFailure,
   });
+  await session.set('USE a');
 });
 afterEach(async () => {
   session.close();

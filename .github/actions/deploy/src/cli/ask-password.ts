@@ -7,7 +7,7 @@ import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { secretWithoutTrailingNewline } from '../remote/repository/secrets.ts';
 import { withStreamsToNodePort } from '../remote/starrocks/cluster-state.ts';
 import { reachableFes } from '../remote/starrocks/leader-session.ts';
-import { isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
+import { authenticateAtFe, isPasswordError } from '../remote/starrocks/login.ts';
 import { canPromptUser, promptForSecret } from './ask.ts';
 import { type ClusterAccessOptions, openSshPoolWithUserKeys, sshTunnelsToFrontends } from './cluster-access.ts';
 
@@ -90,7 +90,7 @@ async function checkPassword(password: string | null, cluster: ClusterJson, opti
     for (const ask of await reachableFes(sshTunnelsToFrontends(cluster, reach))) {
       try {
         const { root_open } = await withStreamsToNodePort(ask, fe_ports.query_port, { timeoutMs }, connect =>
-          logInToFe({ connect, user, password, timeoutMs }),
+          authenticateAtFe({ connect, user, password, timeoutMs }),
         );
         return root_open ? 'new' : 'right';
       } catch (error) {

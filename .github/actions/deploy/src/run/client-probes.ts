@@ -9,12 +9,8 @@ import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
 import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
 import type { ClientEndpoint } from '../remote/starrocks/live-cluster.ts';
 import { isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
-import {
-  BACKEND_PROBE_SQL,
-  FE_PROBE_SQL,
-  FORWARD_TO_LEADER,
-  LEADER_PROBE_SQL,
-} from '../remote/starrocks/probe-statements.ts';
+import { BACKEND_PROBE_SQL, FE_PROBE_SQL, LEADER_PROBE_SQL } from '../remote/starrocks/probe-statements.ts';
+import { ANSWERED_BY_LEADER } from '../remote/starrocks/session-variables.ts';
 import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
 import { SqlSession } from '../remote/starrocks/sql-session.ts';
 import { ClientSession, type FrontendConnectionSettings, STATEMENT_INTERVAL_MS } from './client-session.ts';
@@ -190,10 +186,10 @@ class ProbeClient {
   constructor(kind: ProbeKind, { address, forward }: MachineRoute, { query_port, user, password }: ProbesOptions) {
     this.kind = kind;
     this.fe = address;
-    const access = { connect: () => forward(address, query_port), user, password, timeoutMs: ANSWER_MS };
+    const session = kind === 'write' ? ANSWERED_BY_LEADER : {};
+    const access = { connect: () => forward(address, query_port), user, password, timeoutMs: ANSWER_MS, session };
     this.#session = new SqlSession({
       logIn: async () => (await logInToFe(access)).sql,
-      settings: kind === 'write' ? [FORWARD_TO_LEADER] : [],
       disconnectsAfter: () => true,
     });
   }

@@ -3,6 +3,7 @@ import type { SqlConnection } from '../remote/starrocks/client.ts';
 import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
 import { logInToFe, type SqlAccount } from '../remote/starrocks/login.ts';
 import { connectToFirstReachable } from '../remote/starrocks/retry.ts';
+import { writingVariables } from '../remote/starrocks/session-variables.ts';
 import { SqlSession } from '../remote/starrocks/sql-session.ts';
 
 export interface FrontendConnectionSettings extends SqlAccount {
@@ -94,7 +95,8 @@ export class ClientSession {
       this.#refuseIfOver();
       return this.#stream;
     };
-    const { sql } = await logInToFe({ connect, user, password, timeoutMs: CLIENT_STATEMENT_TIMEOUT_MS });
+    const timeoutMs = CLIENT_STATEMENT_TIMEOUT_MS;
+    const { sql } = await logInToFe({ connect, user, password, timeoutMs, session: writingVariables(timeoutMs) });
     // Move on to the next FE now: another login happens only if this connection ends, and should then try another FE.
     this.#choice.leave();
     return sql;

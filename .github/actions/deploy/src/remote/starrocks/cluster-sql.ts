@@ -87,17 +87,8 @@ export class ClusterSql {
     return connectToFirstReachable(leaderFirst, fe => this.#logIn(fe), { isFinal: isPasswordError });
   }
 
-  /**
-   * Logs in to an FE and sets the session variables. Setting them counts as part of the login, so that an FE that hangs
-   * on a SET is skipped like one that refuses the login.
-   */
   async #logIn(fe: MachineRoute): Promise<SqlConnection> {
     const { sql } = await logInToFe(sqlAccessToFe(fe, this.#options));
-    // Set the timeout in StarRocks too. Otherwise it would keep running a query after this client has given up.
-    await sql.query(`SET query_timeout = ${this.#options.timeoutMs / 1000}`);
-    // Make COUNT(*) scan the data. An FE may otherwise answer it from stored row counts, which are wrong for minutes
-    // after a restore.
-    await sql.query('SET enable_rewrite_simple_agg_to_meta_scan = false');
     this.#at = fe.address;
     return sql;
   }

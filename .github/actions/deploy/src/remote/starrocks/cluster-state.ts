@@ -15,12 +15,13 @@ import {
 import { isPortClosed } from '../ssh/tcp.ts';
 import type { SqlConnection } from './client.ts';
 import { checkDeployRights } from './deploy-user.ts';
-import { type FeConnectionSettings, isPasswordError, logInToFe, type SqlAccount } from './login.ts';
+import { authenticateAtFe, type FeConnectionSettings, isPasswordError, logInToFe, type SqlAccount } from './login.ts';
 import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './metadata-statements.ts';
 import { httpGet } from './node-http.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { parseTabletCounts, type TabletCounts } from './replicas.ts';
-import { addLastTabletReportTime, parseFrontendRows, parseMembersInUtc, SET_TIME_ZONE_UTC_SQL } from './rows.ts';
+import { addLastTabletReportTime, parseFrontendRows, parseMembersInUtc } from './rows.ts';
+import { type SessionSettings, withOwnVariables } from './session-variables.ts';
 import { errorMessageWithoutPeriod, SqlFailure } from './sql-failure.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */
@@ -32,7 +33,7 @@ export interface MachineRoute {
   readonly forward: (host: string, port: number) => Promise<Duplex>;
 }
 
-export interface NodeQueryOptions extends SqlAccount, VolumeAndVariablesToRead {
+export interface NodeQueryOptions extends SqlAccount, SessionSettings, VolumeAndVariablesToRead {
   /** Time limit for all requests to one node together, in milliseconds. */
   readonly timeoutMs: number;
 }
@@ -118,8 +119,9 @@ async function disputesLeader(
 ): Promise<boolean> {
   let answers = false;
   const look = async (connect: Connect) => {
-    const { sql } = await logInToFe({ connect, ...options });
+    const login = await authenticateAtFe({ connect, ...options });
     answers = true;
+    const sql = await withOwnVariables(login.sql, options);
     const frontends = parseFrontendRows(await sql.query('SHOW FRONTENDS'));
     return frontends.length === 0 || leaderOf(frontends) !== leader;
   };
@@ -168,13 +170,13 @@ export async function probeNode(
  * the task as a whole.
  */
 export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQueryOptions): FeConnectionSettings {
-  const { query_port, user, password, timeoutMs, volume } = options;
+  const { query_port, user, password, timeoutMs, session, volume } = options;
   const connect = () =>
     forward(address, query_port).catch(error => {
       if (error instanceof DeployError || isPortClosed(error)) throw error;
       throw new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${error}`);
     });
-  return { connect, user, password, timeoutMs, volume };
+  return { connect, user, password, timeoutMs, session, volume };
 }
 
 /** Runs `work` over a new connection to one FE. @throws also if the FE does not answer everything within the limit */
@@ -248,7 +250,6 @@ async function readClusterRows(
   const session = await logInToFe({ connect, ...options });
   const { sql, root_open, user_missing } = session;
   if (options.user !== ROOT_USER && !user_missing) await checkDeployRights(sql, options.user);
-  await sql.query(SET_TIME_ZONE_UTC_SQL);
   const fes = await sql.query('SHOW FRONTENDS');
   // During an election the answer may be empty instead of an error (seen).
   if (fes.length === 0) throw new SqlFailure('no-leader', 'SHOW FRONTENDS returned no rows');

@@ -50,7 +50,6 @@ import {
   type NodeHealth,
 } from './live-settings.ts';
 import type { FeConnectionSettings, SqlAccount } from './login.ts';
-import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import {
   observeBeSettings,
   readMutableBeSettings,
@@ -65,6 +64,7 @@ import {
   RunningLoadsWaiter,
   readOpenLoads,
 } from './running-jobs.ts';
+import { ANSWERED_BY_LEADER } from './session-variables.ts';
 import { checkStorage } from './storage-check.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 import type { LowReplicaTables } from './survey-types.ts';
@@ -331,10 +331,7 @@ export class LiveCluster {
   async #askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
     const ask = this.#ways.ask(leader ?? '') ?? this.frontends()[0];
     if (ask === undefined) return unknownWithReason('no FE was reached');
-    return queryFeOrFailureReason(ask, this.#options, async sql => {
-      await sql.query(FORWARD_TO_LEADER);
-      return work(sql);
-    });
+    return queryFeOrFailureReason(ask, { ...this.#options, session: ANSWERED_BY_LEADER }, work);
   }
 
   /**

@@ -11,6 +11,7 @@ import { type FeConnectionSettings, withFeLogin } from './login.ts';
 import { httpGet } from './node-http.ts';
 import { LEADER_ELECTION_RETRY_POLICY, type RetryPolicy, withRetries } from './retry.ts';
 import { parseBackendRows, parseComputeNodeRows, type SqlRow } from './rows.ts';
+import { writingVariables } from './session-variables.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 type SettingMap = ReadonlyMap<string, string>;
@@ -43,8 +44,10 @@ export async function applyLiveSettings(
   given: AppliedSettings = { before: {}, bySql: false },
 ): Promise<void> {
   const names = Object.keys(statement.settings);
+  // A BE gets its settings by UPDATE.
+  const session = statement.service === 'starrocks-fe' ? {} : writingVariables(access.timeoutMs);
   await withRetries(patience, () =>
-    withFeLogin(access, async ({ sql }) => {
+    withFeLogin({ ...access, session }, async ({ sql }) => {
       const way = await settingStatementsFor(sql, statement);
       let now = await way.read(names);
       for (const name of differingSettings(now, statement)) {

@@ -5,6 +5,7 @@ import { passwordHash } from '../../base/safe-text/password-hash.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { isPortClosed } from '../ssh/tcp.ts';
 import { connectSql, type SqlConnection } from './client.ts';
+import { type SessionSettings, withOwnVariables } from './session-variables.ts';
 import { SqlFailure } from './sql-failure.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 
@@ -21,11 +22,9 @@ export const sqlAccountOf = ({ user = ROOT_USER }: Pick<ClusterJson, 'user'>, pa
 });
 
 /** How a run reaches one FE. */
-export interface FeConnectionSettings extends SqlAccount {
+export interface FeConnectionSettings extends SqlAccount, SessionSettings {
   /** Opens a new stream to the FE's query_port. Closing the SQL connection closes it. */
   readonly connect: () => Promise<Duplex>;
-  /** Time limit of the login and of each statement, in milliseconds. */
-  readonly timeoutMs: number;
   /** Needed only to read or write the storage volume. */
   readonly volume?: VolumeSettings | undefined;
 }
@@ -39,11 +38,20 @@ export interface FeLoginResult {
 }
 
 /**
- * Logs in as the user with the wanted password. A new cluster has only root, without a password, so root is tried too:
- * with the same password, then with none.
- * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING, or a SqlFailure that is not about the password
+ * Logs in, and gives the connection the program's own session variables.
+ * @throws as `authenticateAtFe` does
  */
 export async function logInToFe(access: FeConnectionSettings): Promise<FeLoginResult> {
+  const login = await authenticateAtFe(access);
+  return { ...login, sql: await withOwnVariables(login.sql, access) };
+}
+
+/**
+ * Logs in as the user with the wanted password. A new cluster has only root, without a password, so root is tried too:
+ * with the same password, then with none. The connection still has the cluster's global variables.
+ * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING, or a SqlFailure that is not about the password
+ */
+export async function authenticateAtFe(access: FeConnectionSettings): Promise<FeLoginResult> {
   const { user } = access;
   const password = access.password || null;
   const own = await tryLogin(access, { user, password });

@@ -23,16 +23,13 @@ const RENAMED_BE_SETTING = {
 /** A setting that every release has. The query always asks for it, so that each BE that answers returns a row. */
 const SETTING_OF_EVERY_BE = 'tablet_max_versions';
 
-/** An explicit LIMIT for the query, because a global `sql_select_limit` would otherwise truncate its result. */
-const MAX_ROWS = 1_000_000;
-
 /**
  * Returns the query for the BE settings that can change at runtime. A BE has hundreds, so it reads only those that
  * differ from their defaults, and those in `names`.
  */
 export function mutableBeSettingsStatement(names: readonly string[]): string {
   const list = [SETTING_OF_EVERY_BE, ...names].map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
-  return `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema.be_configs WHERE MUTABLE AND (VALUE <> \`DEFAULT\` OR NAME IN (${list})) LIMIT ${MAX_ROWS}`;
+  return `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema.be_configs WHERE MUTABLE AND (VALUE <> \`DEFAULT\` OR NAME IN (${list}))`;
 }
 
 /**

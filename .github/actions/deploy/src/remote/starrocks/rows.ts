@@ -181,9 +181,6 @@ export function parseTabletTotals(
   };
 }
 
-/** Makes SHOW print times in UTC. This works up to StarRocks 4.0; 4.1 always prints UTC+8 (observed). */
-export const SET_TIME_ZONE_UTC_SQL = "SET time_zone = '+00:00'";
-
 /** Time zones differ by multiples of a quarter of an hour. */
 const QUARTER_MS = 15 * 60_000;
 

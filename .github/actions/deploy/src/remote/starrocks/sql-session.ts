@@ -5,8 +5,6 @@ import { SqlFailure } from './sql-failure.ts';
 interface SqlSessionOptions<Connection> {
   /** Chooses an FE and logs in there. */
   readonly logIn: () => Promise<Connection>;
-  /** Statements that each new connection gets first. */
-  readonly settings?: readonly string[];
   /**
    * Returns true if the connection is to be closed after this failure, so that the next call logs in again. Default:
    * after every failure that is not an answer of StarRocks.
@@ -20,13 +18,12 @@ interface SqlSessionOptions<Connection> {
  */
 export class SqlSession<Connection extends SqlConnection = SqlConnection> {
   readonly #options: SqlSessionOptions<Connection>;
-  readonly #settings: string[];
+  readonly #settings: string[] = [];
   #connection: Connection | null = null;
   #isClosed = false;
 
   constructor(options: SqlSessionOptions<Connection>) {
     this.#options = options;
-    this.#settings = [...(options.settings ?? [])];
   }
 
   /** The current connection; null if the next call will log in. The FE may have closed it since it was last used. */

@@ -12,15 +12,11 @@ import {
 } from '../../planner/world/world.ts';
 import { dialTcp } from '../ssh/tcp.ts';
 import { connectSql, type SqlCredentials } from './client.ts';
-import {
-  parseGlobalVariables,
-  SHOW_GLOBAL_VARIABLES,
-  SHOW_HIDDEN_VARIABLES,
-  SHOW_VERBOSE_VARIABLES,
-} from './global-variables.ts';
+import { parseGlobalVariables, SHOW_GLOBAL_VARIABLES, SHOW_VERBOSE_VARIABLES } from './global-variables.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { parseTabletCounts, tabletHealthOf } from './replicas.ts';
-import { parseMembersInUtc, SET_TIME_ZONE_UTC_SQL, type SqlRow, sessionHasRole } from './rows.ts';
+import { parseMembersInUtc, type SqlRow, sessionHasRole } from './rows.ts';
+import { withOwnVariables } from './session-variables.ts';
 import { bareStarRocksErrorText } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 import {
@@ -70,9 +66,6 @@ export async function surveyCluster(
   const reader = readerOf(access, limits, end);
   try {
     await reader.connect();
-    await reader.set(SET_TIME_ZONE_UTC_SQL);
-    // Let StarRocks end a query that the survey no longer waits for.
-    await reader.set(`SET query_timeout = ${Math.ceil((0.8 * limits.statement) / 1000)}`);
     const { led, frontends, backends, compute_nodes } = await readMembers(reader);
     // Forward later statements to the leader. Otherwise this FE answers SHOW PROC itself, and a follower may lag.
     if (led) await reader.set(FORWARD_TO_LEADER);
@@ -200,7 +193,6 @@ async function defaultVolume(
 }
 
 async function changedGlobals(reader: SurveyReader): Promise<KnownOrUnknown<SettingValues>> {
-  await reader.ask(SHOW_HIDDEN_VARIABLES);
   const [global, session] = [await reader.ask(SHOW_GLOBAL_VARIABLES), await reader.ask(SHOW_VERBOSE_VARIABLES)];
   if (!session.known) return session;
   return mapKnown(global, rows => {
@@ -276,9 +268,11 @@ class SurveyReader extends SqlSession {
   readonly #end: number;
 
   constructor({ connect, end, ...credentials }: ReaderOptions) {
+    // Let StarRocks end a query before the survey gives up on it.
+    const settings = { timeoutMs: 0.8 * credentials.queryTimeoutMs };
     // This connection does not verify the FE's identity. That does not reveal the password, because the MySQL login
     // sends only a proof of it.
-    super({ logIn: () => connectSql(connect, credentials) });
+    super({ logIn: async () => withOwnVariables(await connectSql(connect, credentials), settings) });
     this.#end = end;
   }
 

@@ -11,8 +11,7 @@ import {
 import { dialTcp } from '../ssh/tcp.ts';
 import { connectSql, type SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, withFeConnection, withStreamsToNodePort } from './cluster-state.ts';
-import { type FeConnectionSettings, logInToFe } from './login.ts';
-import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { logInToFe } from './login.ts';
 import { sqlName } from './quoting.ts';
 import {
   countTabletsAtRiskWithoutBe,
@@ -28,6 +27,7 @@ import {
   showTablesStatement,
 } from './replicas.ts';
 import { type SqlRow, SqlRowReader, sessionHasRole } from './rows.ts';
+import { ANSWERED_BY_LEADER, withOwnVariables } from './session-variables.ts';
 import { bareStarRocksErrorText, emptyRowsOnNotFoundError, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 import {
@@ -42,13 +42,6 @@ import type { FeAddressAndCredentials, LowReplicaTables, SurveyLimits } from './
  * How many connections query tables at the same time. Each table needs a statement, and so a round trip, of its own.
  */
 const PARALLEL_CONNECTIONS = 8;
-
-/** Opens a connection whose statements the leader answers, because the rows of a follower may be old. */
-async function loginForwardingToLeader(access: FeConnectionSettings): Promise<SqlConnection> {
-  const { sql } = await logInToFe(access);
-  await sql.query(FORWARD_TO_LEADER);
-  return sql;
-}
 
 /** Returns every table that has data on BEs, also those on which the user has no right. */
 async function listDataTables(sql: SqlConnection): Promise<DataTable[]> {
@@ -98,7 +91,7 @@ const queryTablesOnLeader = <T>(
   work: (sql: SqlConnection, table: DataTable) => Promise<T>,
 ): Promise<T[] | null> =>
   withStreamsToNodePort(ask, query_port, options, async connect => {
-    const open = () => loginForwardingToLeader({ connect, ...options });
+    const open = async () => (await logInToFe({ connect, ...options, session: ANSWERED_BY_LEADER })).sql;
     return queryEachTable((await listDataTables(await open())).filter(wanted), open, work);
   }).catch(() => null);
 
@@ -116,10 +109,12 @@ export async function findLowReplicaTablesAsNonAdmin(
   end: number,
 ): Promise<KnownOrUnknown<LowReplicaTables>> {
   const connect = () => dialTcp(host, query_port, limits.statement);
-  const logIn = () => connectSql(connect, { user, password, queryTimeoutMs: limits.statement });
+  const settings = { timeoutMs: limits.statement, session: ANSWERED_BY_LEADER };
+  const logIn = async () =>
+    withOwnVariables(await connectSql(connect, { user, password, queryTimeoutMs: limits.statement }), settings);
   const sessions: SqlSession[] = [];
   const open = (): Promise<SqlConnection> => {
-    const session = new SqlSession<SqlConnection>({ logIn, settings: [FORWARD_TO_LEADER] });
+    const session = new SqlSession({ logIn });
     sessions.push(session);
     return session.connect();
   };
