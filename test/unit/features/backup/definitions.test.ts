@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import {
+  grantChanges,
   loginSettingChanges,
-  missingGrantChanges,
-  missingUserAndRoleChanges,
   NO_ACCOUNTS,
   readAccounts,
   readLoginSettings,
+  userAndRoleChanges,
 } from '#deploy/features/backup/definitions/accounts.ts';
 import { UNRESTORABLE_OBJECT_READERS } from '#deploy/features/backup/definitions/definitions.ts';
 import { grantStatement, parseGrantRows } from '#deploy/features/backup/definitions/grants.ts';
@@ -64,7 +64,7 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
       roles: all.roles.filter(({ name }) => own(name)),
       grants: all.grants.filter(({ to }) => own('role' in to ? to.role : to.user.name)),
     };
-    const statements = statementsOf([...missingUserAndRoleChanges(all, present), ...missingGrantChanges(all, present)]);
+    const statements = statementsOf([...userAndRoleChanges(all, present), ...grantChanges(all, present)]);
     expect([untried(statements), all.otherRights]).toEqual([[], []]);
     expect(statements).toEqual(
       expect.arrayContaining([
@@ -74,7 +74,7 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
         "CREATE USER IF NOT EXISTS 'ldap'@'%' IDENTIFIED WITH `authentication_ldap_simple` AS 'uid=l,dc=x'",
       ]),
     );
-    expect(missingGrantChanges(all, NO_ACCOUNTS).length).toBe(all.grants.length + 10);
+    expect(grantChanges(all, NO_ACCOUNTS).length).toBe(all.grants.length + 10);
   });
 
   it('default roles, and no others', async () => {

@@ -93,7 +93,7 @@ describe('a restore ends as `differs`, and names', () => {
     catalog.lose();
     const { outcome, dangers } = await restored({ what });
     expect(outcome).toBe('differs');
-    return dangers;
+    return dangers.filter(text => !/^The restore (gave|created)(?!.*new passwords)/.test(text));
   }
 
   it('each statement that StarRocks refuses', async () => {
@@ -122,9 +122,13 @@ describe('a restore ends as `differs`, and names', () => {
   it('users who need a password, and lets nobody log in without one', async () => {
     catalog.sql("CREATE USER bob IDENTIFIED BY 'hidden'");
     await run();
-    expect(await afterLoss()).toEqual(["These users cannot log in before they get new passwords: 'bob'@'%'."]);
+    expect(await afterLoss()).toEqual([
+      "The restore created 'bob'@'%' with a password that nobody knows. They cannot log in before they get new passwords.",
+    ]);
     expect(catalog.sql('SHOW ALL AUTHENTICATION').at(-1)).toMatchObject({ UserIdentity: "'bob'@'%'", Password: 'Yes' });
-    expect((await restored({ what: 'all' })).dangers).toEqual([expect.stringContaining("passwords. Check 'bob'@'%'")]);
+    expect((await restored({ what: 'all' })).dangers).toContainEqual(
+      expect.stringMatching(/may have created 'bob'@'%' .* new passwords/),
+    );
   });
 
   it('users whose default roles nobody could read, and puts none in force', async () => {
@@ -176,8 +180,9 @@ describe('expiry', () => {
     await run();
     catalog.lose();
     const { outcome, dangers } = await restored({ what: 'all' });
-    expect([outcome, dangers.length, catalog.propertiesOf('hr.people')[key]]).toEqual(['changed', 1, held]);
-    catalog.sql(dangers.join().replace(/.* again: /, ''));
+    const hints = dangers.filter(text => !text.startsWith('The restore '));
+    expect([outcome, hints.length, catalog.propertiesOf('hr.people')[key]]).toEqual(['changed', 1, held]);
+    catalog.sql(hints.join().replace(/.* again: /, ''));
     expect(catalog.propertiesOf('hr.people')[key]).toBe(value);
   });
 
@@ -256,18 +261,21 @@ FROM KAFKA
       "GRANT SELECT ON MATERIALIZED VIEW sales.by_day TO ROLE 'analyst'",
     ]);
     expect(dangers).toEqual([
-      "StarRocks refused GRANT SELECT ON TABLE sales.gone TO USER 'ann'@'%': cannot find table gone in db sales.",
-      "These users cannot log in before they get new passwords: 'ann'@'%'.",
-      expect.stringContaining("all their roles are in force at each login of 'ann'@'%'."),
+      "The restore created 'ann'@'%' with a password that nobody knows. They cannot log in before they get new passwords.",
+      "StarRocks refused GRANT SELECT ON TABLE `sales`.`gone` TO USER 'ann'@'%': cannot find table gone in db sales.",
       expect.stringContaining('The routine load sales.from_kafka did not come back'),
+      expect.stringContaining('all roles of a user are in force at each login'),
+      'The restore created the role analyst.',
+      'The restore gave the role analyst: SELECT ON MATERIALIZED VIEW sales.by_day.',
+      "The restore gave 'ann'@'%': analyst as default roles; the role analyst.",
       expect.stringContaining('It knows no colocation'),
     ]);
   });
 
   it.each([
     ['hr', []],
-    ['sales.orders', ['CREATE ROUTINE']],
-    ['sales', ['GRANT SELECT', 'GRANT SELECT', 'CREATE MATERIALIZED', 'CREATE ROUTINE']],
+    ['sales.orders', ['the routine']],
+    ['sales', ['GRANT SELECT', 'GRANT SELECT', 'the materialized', 'the routine']],
   ])('names what does not come back with %s', async (what, begins) => {
     const { outcome, dangers } = await restored({ what });
     expect(dangers.flatMap(text => /did not come back with \S+: (\w+ \w+)/.exec(text)?.[1] ?? [])).toEqual(begins);

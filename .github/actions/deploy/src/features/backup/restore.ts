@@ -29,7 +29,7 @@ import {
 } from './decide/restore-plan.ts';
 import {
   databasesWithoutSnapshot,
-  readSavedDefinitions,
+  parseSavedDefinitions,
   restoreDefinitions,
   restoredTableSettings,
   type SavedDefinitions,
@@ -97,7 +97,8 @@ async function restoreFromBackup(run: BackupOrRestoreRun, { what, from }: Restor
   const part = parseRestoreScope(what, options.databases);
   await run.observe();
   const backup = await chooseBackup(run, from, part.kind === 'all' ? undefined : one => mayHave(one, part.database));
-  const kept = await readSavedDefinitions(run, backup);
+  const file = backup.format === 1 ? BACKUP_FILE_NAMES.definitions : BACKUP_FILE_NAMES.catalog;
+  const kept = parseSavedDefinitions(backup.format, await run.connected.bucket.find(`${backup.name}/${file}`));
   const steps = await planRestoreSteps(run, part, backup, kept);
   const plans = steps.map(({ plan }) => plan);
   await checkBackupFilesBeforeRestore(run, backup, plans);
@@ -144,13 +145,19 @@ async function restoreAll(
   if (failed.length === 0 && isRestoreVerified(all)) await recordRestoreAsProof(run, backup, all);
   if (failed.length > 0 && part.kind !== 'all') return;
   const back = {
-    part,
+    scope: part,
+    backends: run.storingBackendCount,
     plans: steps.map(({ plan }) => plan),
     failed: [...failed, ...databasesWithoutSnapshot(backup, kept)],
     isResumed: steps.some(({ isBegun }) => isBegun),
   };
   await run.runSteps([back], 'E_RESTORE', async () => {
-    const undone = await restoreDefinitions(run, kept, back);
+    const results = await restoreDefinitions(run.connected.sql, kept, back, what => run.doing(what));
+    const said = (kinds: RegExp) => [
+      ...new Set(results.flatMap(one => (kinds.test(one.kind) && 'message' in one && one.message) || [])),
+    ];
+    const undone = said(/differs|left-out|not-compared/);
+    run.notes.push(...said(/verified|present/));
     run.undone.push(...undone);
     return undone.length === 0
       ? 'as the backup has them'

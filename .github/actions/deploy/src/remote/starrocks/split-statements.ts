@@ -32,6 +32,10 @@ const PART = new RegExp(
   'g',
 );
 
+/** Returns the tokens of a text, with its comments and without its white space. */
+export const sqlTokens = (text: string): { readonly text: string; readonly index: number }[] =>
+  [...text.matchAll(PART)].flatMap(({ 0: part, index }) => (part.trim() === '' ? [] : { text: part, index }));
+
 /**
  * Splits what a person has typed into statements. StarRocks knows no `#` comments, so they are left out, as `mysql`
  * does.

@@ -1,4 +1,3 @@
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import {
@@ -9,10 +8,11 @@ import {
   type ParsedGrants,
   parseGrantRows,
   parseUserName,
+  rightText,
   type UserName,
   userIdentitySql,
 } from './grants.ts';
-import { isSqlRefusal, type Queryable, type SqlChange } from './sql-changes.ts';
+import { isSqlRefusal, type Queryable, type Session, type SqlChange } from './sql-changes.ts';
 
 export interface SqlRole {
   readonly name: string;
@@ -89,10 +89,7 @@ const NATIVE = 'mysql_native_password';
  * Reads the default roles and properties of users. Closes the session of `sql`, so nothing else may use it meanwhile.
  * @throws SqlFailure
  */
-export async function readLoginSettings(
-  sql: Pick<ClusterSql, 'query' | 'close'>,
-  users: readonly SqlUser[],
-): Promise<LoginSettings[]> {
+export async function readLoginSettings(sql: Session, users: readonly SqlUser[]): Promise<LoginSettings[]> {
   const found: LoginSettings[] = [];
   for (const { name, host, isDomain, roles } of users) {
     const user = { name, host, isDomain };
@@ -112,7 +109,7 @@ export async function readLoginSettings(
  * Returns the roles that are active when the user logs in, or null if they cannot be read. StarRocks shows them only in
  * a session of that user, so this impersonates the user, which needs the privilege IMPERSONATE.
  */
-async function rolesAtLogin(sql: Pick<ClusterSql, 'query' | 'close'>, user: UserName): Promise<string[] | null> {
+async function rolesAtLogin(sql: Session, user: UserName): Promise<string[] | null> {
   try {
     await sql.query(`EXECUTE AS ${userIdentitySql(user)} WITH NO REVERT`);
     const [{ who, roles = '' } = {}] = await sql.query('SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles');
@@ -137,43 +134,61 @@ function userStatement(user: SqlUser): string {
   return `CREATE USER IF NOT EXISTS ${userIdentitySql(user)} IDENTIFIED WITH ${sqlName(plugin)}${as === null ? '' : ` AS ${sqlLiteral(as)}`}`;
 }
 
-const sameUser = (one: UserName) => (other: UserName) => userIdentitySql(one) === userIdentitySql(other);
+/** How a restored user logs in who had a password. */
+export const LOCKED = 'with a password that nobody knows';
 
-/** Returns the users of `wanted` that the cluster does not have. */
-export const usersToCreate = (wanted: Accounts, present: Accounts): SqlUser[] =>
-  wanted.users.filter(user => !present.users.some(sameUser(user)));
+const loginText = ({ login }: SqlUser): string =>
+  login === 'open'
+    ? 'with no password at all, so anybody can log in under that name'
+    : login === 'password'
+      ? LOCKED
+      : `with a login by ${login.plugin}`;
 
-/** Returns the changes that create missing roles and users, without grants. Existing users keep their passwords. */
-export function missingUserAndRoleChanges(wanted: Accounts, present: Accounts): SqlChange[] {
-  const roles = wanted.roles.filter(({ name }) => !present.roles.some(role => role.name === name));
+const granteeName = (to: Grantee): string => ('role' in to ? `the role ${to.role}` : userIdentitySql(to.user));
+
+/** Returns the changes that create roles and users, without grants. Existing users keep their passwords. */
+export function userAndRoleChanges(wanted: Accounts, present: Accounts): SqlChange[] {
+  const roles = wanted.roles.map(({ name, comment }): SqlChange => {
+    const what = granteeName({ role: name });
+    const create = `CREATE ROLE IF NOT EXISTS ${sqlName(name)}${comment === '' ? '' : ` COMMENT ${sqlLiteral(comment)}`}`;
+    const statements = present.roles.some(role => role.name === name) ? [] : [create];
+    return { what, statements, ...(name !== PUBLIC_ROLE && { gain: { verb: 'create', to: what, what: '' } }) };
+  });
+  const known = new Set(present.users.map(userIdentitySql));
+  const users = wanted.users.map((user): SqlChange => {
+    const to = userIdentitySql(user);
+    const gain = { verb: 'create', to, what: loginText(user) } as const;
+    return {
+      what: `the user ${to}`,
+      statements: known.has(to) ? [] : [userStatement(user)],
+      ...(!isRoot(user) && { gain }),
+    };
+  });
+  return [...roles, ...users];
+}
+
+/** Every cluster has this user, with all rights. */
+const isRoot = ({ name, host }: UserName): boolean => name === 'root' && host === '%';
+
+function rightChanges({ roles, users, grants }: Accounts): SqlChange[] {
+  const change = (statement: string, to: Grantee, what: string): SqlChange => ({
+    what: statement,
+    statements: [statement],
+    ...(!('user' in to && isRoot(to.user)) && { gain: { verb: 'give', to: granteeName(to), what } }),
+  });
+  const memberships = (of: readonly string[], to: Grantee): SqlChange[] =>
+    of.map(role => change(`GRANT ${sqlName(role)} TO ${granteeSql(to)}`, to, `the role ${role}`));
   return [
-    ...roles.map(({ name, comment }) => ({
-      what: `the role ${name}`,
-      statements: [
-        `CREATE ROLE IF NOT EXISTS ${sqlName(name)}${comment === '' ? '' : ` COMMENT ${sqlLiteral(comment)}`}`,
-      ],
-    })),
-    ...usersToCreate(wanted, present).map(user => ({
-      what: `the user ${userIdentitySql(user)}`,
-      statements: [userStatement(user)],
-    })),
+    ...grants.map(grant => change(grantStatement(grant), grant.to, rightText(grant).replaceAll('`', ''))),
+    ...roles.flatMap(one => memberships(one.roles, { role: one.name })),
+    ...users.flatMap(user => memberships(user.roles, { user })),
   ];
 }
 
-const roleStatement = (role: string, to: Grantee): string => `GRANT ${sqlName(role)} TO ${granteeSql(to)}`;
-
-const rightStatements = ({ roles, users, grants }: Accounts): string[] => [
-  ...grants.map(grantStatement),
-  ...roles.flatMap(one => one.roles.map(role => roleStatement(role, { role: one.name }))),
-  ...users.flatMap(user => user.roles.map(role => roleStatement(role, { user }))),
-];
-
-/** Returns the changes that grant missing privileges and roles. The objects of the grants must exist. */
-export function missingGrantChanges(wanted: Accounts, present: Accounts): SqlChange[] {
-  const given = new Set(rightStatements(present));
-  return rightStatements(wanted)
-    .filter(statement => !given.has(statement))
-    .map(statement => ({ what: statement, statements: [statement] }));
+/** Returns the changes that grant privileges and roles. The objects of the grants must exist. */
+export function grantChanges(wanted: Accounts, present: Accounts): SqlChange[] {
+  const given = new Set(rightChanges(present).map(({ what }) => what));
+  return rightChanges(wanted).map(one => (given.has(one.what) ? { ...one, statements: [] } : one));
 }
 
 /**
@@ -182,19 +197,17 @@ export function missingGrantChanges(wanted: Accounts, present: Accounts): SqlCha
  */
 export function loginSettingChanges(wanted: readonly LoginSettings[], present: readonly LoginSettings[]): SqlChange[] {
   return wanted.flatMap(({ user, defaultRoles, properties }) => {
-    const now = present.find(one => sameUser(user)(one.user));
-    const roles = new Set([...(now?.defaultRoles ?? []), ...(defaultRoles ?? [])]);
-    const changes = Object.entries(properties)
-      .filter(([key, value]) => now?.properties[key] !== value)
-      .map(([key, value]) => ({
-        what: `the property ${key} of ${user.name}`,
-        statements: [propertyStatement(user, key, value)],
-      }));
-    if (roles.size === (now?.defaultRoles?.length ?? 0)) return changes;
-    return [
-      { what: `the default roles of ${userIdentitySql(user)}`, statements: [defaultRolesStatement(user, [...roles])] },
-      ...changes,
-    ];
+    const to = userIdentitySql(user);
+    const now = present.find(one => userIdentitySql(one.user) === to);
+    const changes = Object.entries(properties).map(([key, value]) => ({
+      what: `the property ${key} of ${to}`,
+      statements: now?.properties[key] === value ? [] : [propertyStatement(user, key, value)],
+    }));
+    if (defaultRoles === null || defaultRoles.length === 0 || isRoot(user)) return changes;
+    const roles = new Set([...(now?.defaultRoles ?? []), ...defaultRoles]);
+    const statements = roles.size === now?.defaultRoles?.length ? [] : [defaultRolesStatement(user, [...roles])];
+    const gain = { verb: 'give', to, what: `${defaultRoles.join(', ')} as default roles` } as const;
+    return [{ what: defaultRolesStatement(user, defaultRoles), statements, gain }, ...changes];
   });
 }
 

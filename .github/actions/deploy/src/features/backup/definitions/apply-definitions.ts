@@ -1,18 +1,17 @@
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
-import { readExistingTables } from '../../../remote/starrocks/databases.ts';
+import { listDatabases, readExistingTables } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
-import { parseDataTables, SHOW_PROC_DBS, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
+import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
+import type { ItemResult } from '../../../report/item-result.ts';
 import {
-  type Accounts,
   defaultRolesStatement,
+  grantChanges,
+  LOCKED,
   loginSettingChanges,
-  missingGrantChanges,
-  missingUserAndRoleChanges,
   NO_ACCOUNTS,
   readAccounts,
   readLoginSettings,
-  usersToCreate,
+  userAndRoleChanges,
 } from './accounts.ts';
 import {
   type ClusterDefinitions,
@@ -21,10 +20,17 @@ import {
   type UnreadableDefinition,
   unreadableDefinitionText,
 } from './definitions.ts';
+import { type Gain, gainSentences } from './gained-rights.ts';
 import { userIdentitySql } from './grants.ts';
 import { readResourceGroups, resourceGroupChanges } from './resource-groups.ts';
 import { recreateRoutineLoadInstructions } from './routine-loads.ts';
-import { executeSqlChangesWithRetry, type Queryable, rejectedSqlChangeMessage, type SqlChange } from './sql-changes.ts';
+import {
+  executeSqlChangesWithRetry,
+  type Queryable,
+  rejectedSqlChangeMessage,
+  type Session,
+  type SqlChange,
+} from './sql-changes.ts';
 import {
   createViewSqlChange,
   hasHiddenPassword,
@@ -35,17 +41,14 @@ import {
 import { readGlobalVariableValues, setGlobalVariableChanges } from './variables.ts';
 
 interface TargetCluster {
-  readonly sql: Pick<ClusterSql, 'query' | 'close'>;
+  readonly sql: Session;
   /** How many BEs can hold a replica. */
   readonly backends: number;
   /** True if this run continues a restore that an earlier run began. */
   readonly isResumed: boolean;
 }
 
-/**
- * A function that compares one kind of object, such as views, between a backup and the cluster, and returns the SQL
- * changes that the cluster still needs.
- */
+/** Compares one kind of object, such as views, with the cluster, and returns a change for each one in the backup. */
 type FindChanges = (wanted: ClusterDefinitions, into: TargetCluster) => Promise<SqlChange[]>;
 
 /**
@@ -63,23 +66,26 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
   'global variables': async ({ variables }, { sql }) =>
     setGlobalVariableChanges(variables, await readGlobalVariableValues(sql)),
   databases: async ({ databases }, { sql }) => {
-    const present = await readExistingTables(sql);
-    return databases
-      .filter(name => !present.has(name))
-      .map(name => ({ what: `the database ${name}`, statements: [`CREATE DATABASE IF NOT EXISTS ${sqlName(name)}`] }));
+    const present = await listDatabases(sql);
+    return databases.map(name => ({
+      what: `the database ${name}`,
+      statements: present.some(one => one.name === name) ? [] : [`CREATE DATABASE IF NOT EXISTS ${sqlName(name)}`],
+    }));
   },
-  'replicas and colocation': lackingSettings,
-  'users and roles': async (wanted, { sql }) =>
-    missingUserAndRoleChanges(wanted.accounts, await presentAccounts(wanted, sql)),
+  'replicas and colocation': settingChanges,
+  'users and roles': async (wanted, { sql }) => userAndRoleChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'resource groups': async ({ groups }, { sql }) =>
     groups.length === 0 ? [] : resourceGroupChanges(groups, await readResourceGroups(sql)),
   views: async ({ views }, { sql, backends }) => {
     const present = await readExistingTables(sql);
-    return views
-      .filter(view => !hasHiddenPassword(view) && present.get(view.database)?.has(view.table) !== true)
-      .map(view => createViewSqlChange(view, backends));
+    return views.map(view => {
+      const what = viewLabelForMessages(view);
+      if (present.get(view.database)?.has(view.table)) return { what, statements: [] };
+      if (!hasHiddenPassword(view)) return createViewSqlChange(view, backends);
+      return { what, statements: [], leftOut: `The backup has no password of ${what}. Create it again.` };
+    });
   },
-  grants: async (wanted, { sql }) => missingGrantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
+  grants: async (wanted, { sql }) => grantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'default roles and properties of users': async (wanted, { sql }) => {
     const names = new Set(wanted.habits.map(({ user }) => userIdentitySql(user)));
     const users = (await presentAccounts(wanted, sql)).users.filter(user => names.has(userIdentitySql(user)));
@@ -87,101 +93,148 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
   },
 };
 
-async function lackingSettings({ tables }: ClusterDefinitions, { sql, backends }: TargetCluster): Promise<SqlChange[]> {
+async function settingChanges({ tables }: ClusterDefinitions, { sql, backends }: TargetCluster): Promise<SqlChange[]> {
   const changes: SqlChange[] = [];
-  for (const { DbId: id = '', DbName: database = '' } of await sql.query(SHOW_PROC_DBS)) {
+  for (const { id, name: database } of await listDatabases(sql)) {
     const wanted = new Map(tables.filter(one => one.database === database).map(one => [one.table, one]));
     if (wanted.size === 0) continue;
     for (const table of parseDataTables(database, id, await sql.query(showTablesStatement(id)))) {
       const then = wanted.get(table.table);
       if (then === undefined) continue;
       const replicas = Math.min(then.replicas, backends);
-      changes.push(...tableSettingChanges({ ...then, replicas }, await readTableSettings(sql, table)));
+      const own = tableSettingChanges({ ...then, replicas }, await readTableSettings(sql, table));
+      changes.push(...(own.length > 0 ? own : [{ what: `the settings of ${database}.${then.table}`, statements: [] }]));
     }
   }
   return changes;
 }
 
+/** Returns the sentences about who would be created and gain what. Changes nothing. */
+export async function describeGains(wanted: ClusterDefinitions, into: TargetCluster): Promise<string[]> {
+  const unread: UnreadableDefinition[] = [];
+  const attempt = createSqlErrorCollector(unread);
+  const gains: Gain[][] = [];
+  for (const kind of ['global variables', 'users and roles', 'grants', 'default roles and properties of users']) {
+    const changes = await attempt({ what: kind }, [], async () => (await KINDS[kind]?.(wanted, into)) ?? []);
+    gains.push(changes.flatMap(({ statements, gain }) => (statements.length > 0 && gain) || []));
+  }
+  return [
+    ...new Set(gainSentences(gains.flat(), 'planned').values()),
+    ...unread.map(({ what, why }) => `The restore cannot tell which ${what} the cluster lacks: ${why}.`),
+  ];
+}
+
+export const openResult = (
+  kind: 'not-compared' | 'differs' | 'left-out',
+  name: string,
+  message: string,
+): ItemResult => ({
+  item: 'definition',
+  kind,
+  name,
+  message,
+});
+
+type Outcome = ItemResult & { readonly gain?: Gain | undefined };
+
 /**
  * Creates the users, grants, views and settings of `wanted` that the cluster lacks, and checks that they then exist.
  * Removes nothing, so it is safe to run twice.
- * @returns a sentence about each one that still differs from the backup
  */
 export async function applyDefinitions(
   wanted: ClusterDefinitions,
   into: TargetCluster,
   doing: (what: string) => void,
-): Promise<string[]> {
-  const { sql } = into;
-  const untold: UnreadableDefinition[] = [];
-  const attempt = createSqlErrorCollector(untold);
-  const before = await attempt({ what: 'users' }, wanted.accounts, () => presentAccounts(wanted, sql));
-  const undone: string[] = [];
-  for (const [kind, lacking] of Object.entries(KINDS)) {
+): Promise<ItemResult[]> {
+  const outcomes: Outcome[][] = [];
+  for (const [kind, compare] of Object.entries(KINDS)) {
     doing(`restoring ${kind}`);
-    undone.push(...(await attempt({ what: kind }, [], () => applyAndVerify(sql, () => lacking(wanted, into)))));
+    outcomes.push(await applyAndVerify(into.sql, kind, () => compare(wanted, into)));
   }
-  return [
-    ...untold.map(({ what, why }) => `The ${what} did not come back: ${why}.`),
-    ...undone,
-    ...passwordNotes(wanted.accounts, before, into),
-    ...fewerReplicas(wanted, into.backends),
-    ...(await manualStepNotes(wanted, sql)),
-  ];
+  const manual = await manualSteps(wanted, into.sql);
+  return [...withGainsNamed(outcomes.flat(), into), ...fewerReplicas(wanted, into.backends), ...manual];
 }
 
-async function applyAndVerify(sql: Queryable, lacking: () => Promise<SqlChange[]>): Promise<string[]> {
-  const changes = await lacking();
-  if (changes.length === 0) return [];
-  const refused = await executeSqlChangesWithRetry(sql, changes);
-  const unseen = (await lacking()).filter(({ what }) => !refused.some(one => one.what === what));
-  return [
-    ...refused.map(rejectedSqlChangeMessage),
-    ...unseen.map(({ what }) => `StarRocks took ${what}, but does not show it.`),
-  ];
+async function applyAndVerify(sql: Queryable, kind: string, compare: () => Promise<SqlChange[]>): Promise<Outcome[]> {
+  const unread: UnreadableDefinition[] = [];
+  const read = () => createSqlErrorCollector(unread)({ what: kind }, null, compare);
+  const before = await read();
+  if (before === null)
+    return [openResult('left-out', `the ${kind}`, `The ${kind} did not come back: ${unread[0]?.why}.`)];
+  const lacking = before.filter(({ statements }) => statements.length > 0);
+  const refused = new Map((await executeSqlChangesWithRetry(sql, lacking)).map(one => [one.what, one]));
+  const after = lacking.length === 0 ? [] : await read();
+  const unseen = new Set(after?.flatMap(({ what, statements }) => (statements.length > 0 ? what : [])));
+  return before.map(({ what: name, statements, gain, leftOut }): Outcome => {
+    const refusal = refused.get(name);
+    if (leftOut !== undefined) return openResult('left-out', name, leftOut);
+    if (statements.length === 0) return { item: 'definition', kind: 'present', name, gain };
+    if (refusal !== undefined) return openResult('left-out', name, rejectedSqlChangeMessage(refusal));
+    const message = `StarRocks took the ${kind}, but did not show them afterwards: ${unread[0]?.why}.`;
+    if (after === null) return { ...openResult('not-compared', name, message), gain };
+    if (unseen.has(name))
+      return { ...openResult('differs', name, `StarRocks took ${name}, but does not show it.`), gain };
+    return { item: 'definition', kind: 'verified', name, gain };
+  });
 }
 
-function passwordNotes(wanted: Accounts, before: Accounts, { isResumed }: TargetCluster): string[] {
-  const all = wanted.users.filter(({ login, name }) => login === 'password' && name !== 'root').map(userIdentitySql);
-  const made = usersToCreate(wanted, before).map(userIdentitySql);
-  const earlier = isResumed ? all.filter(user => !made.includes(user)) : [];
-  return [
-    ...passwordResetNeededNotes(all.filter(user => made.includes(user))),
-    ...(earlier.length === 0
-      ? []
-      : [`Users whom an earlier run has made need new passwords. Check ${earlier.join(', ')}.`]),
-  ];
+/** Puts each new user, role and right into the message of its result. A user who needs a new password differs. */
+function withGainsNamed(outcomes: readonly Outcome[], { isResumed }: TargetCluster): ItemResult[] {
+  const gainsOf = (isMeant: (kind: Outcome['kind']) => boolean) =>
+    outcomes.flatMap(one => (isMeant(one.kind) && one.gain) || []);
+  const sentences = new Map([
+    ...gainSentences(
+      gainsOf(kind => kind !== 'present'),
+      'done',
+    ),
+    ...gainSentences(
+      gainsOf(kind => kind === 'present' && isResumed),
+      'earlier',
+    ),
+  ]);
+  return outcomes.map(({ gain, ...result }) => {
+    const sentence = gain && sentences.get(gain);
+    if (sentence === undefined || 'problem' in result) return result;
+    const message = result.message === undefined ? sentence : `${sentence} ${result.message}`;
+    if (gain?.what !== LOCKED) return { ...result, message };
+    return openResult('differs', result.name, `${message} They cannot log in before they get new passwords.`);
+  });
 }
 
-export const passwordResetNeededNotes = (users: readonly string[]): string[] =>
-  users.length === 0 ? [] : [`These users cannot log in before they get new passwords: ${users.join(', ')}.`];
-
-function fewerReplicas({ tables }: ClusterDefinitions, backends: number): string[] {
+function fewerReplicas({ tables }: ClusterDefinitions, backends: number): ItemResult[] {
   const names = tables.filter(({ replicas }) => replicas > backends).map(one => `${one.database}.${one.table}`);
-  return names.length === 0
-    ? []
-    : [`The cluster has ${plural(backends, 'living BE')}, so ${joinWithAnd(names)} got fewer replicas than before.`];
+  const message = `The cluster has ${plural(backends, 'living BE')}, so ${joinWithAnd(names)} got fewer replicas than before.`;
+  return names.map(name => openResult('differs', `the replicas of ${name}`, message));
 }
 
-async function manualStepNotes(wanted: ClusterDefinitions, sql: Queryable): Promise<string[]> {
-  const { accounts, habits, databases, views, loads, notKept, untold } = wanted;
+/** Returns the definitions that a person has to create. */
+async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<ItemResult[]> {
+  const { accounts, habits, databases, loads, notKept, untold } = wanted;
+  const unread: UnreadableDefinition[] = [];
   const there =
-    notKept.length === 0 ? [] : await listObjectsNeedingManualRestore(sql, databases, createSqlErrorCollector([]));
-  const gone = notKept.filter(({ what }) => !there.some(one => one.what === what));
+    notKept.length === 0 ? [] : await listObjectsNeedingManualRestore(sql, databases, createSqlErrorCollector(unread));
+  const doubt = unread.map(({ what, why }) => ` The cluster may have it, but gave no ${what}: ${why}.`)[0] ?? '';
   const inactive = accounts.users.filter(user =>
     habits.some(one => one.defaultRoles === null && userIdentitySql(one.user) === userIdentitySql(user)),
   );
+  const leftOut = (name: string, message: string): ItemResult => openResult('left-out', name, message);
   return [
-    ...untold.map(unreadableDefinitionText),
-    ...inactive.map(
-      user =>
-        `The backup does not know the default roles of ${userIdentitySql(user)}, so it gave none. To put all in force: ${defaultRolesStatement(user, user.roles)};`,
+    ...untold.map(one => leftOut(`the ${one.what}`, unreadableDefinitionText(one))),
+    ...inactive.map(user =>
+      leftOut(
+        `the default roles of ${userIdentitySql(user)}`,
+        `The backup does not know the default roles of ${userIdentitySql(user)}, so it gave none. Leave out those that were none, and run: ${defaultRolesStatement(user, user.roles)};`,
+      ),
     ),
-    ...accounts.otherRights.map(text => `This right did not come back: ${text}.`),
-    ...views
-      .filter(hasHiddenPassword)
-      .map(view => `The backup has no password of ${viewLabelForMessages(view)}. Create it again.`),
-    ...gone.map(({ what }) => `The backup has only the name of ${what}. Create it again.`),
-    ...loads.map(recreateRoutineLoadInstructions),
+    ...accounts.otherRights.map(text => leftOut(text, `This right did not come back: ${text}.`)),
+    ...notKept.map(
+      ({ what }): ItemResult =>
+        there.some(one => one.what === what)
+          ? { item: 'definition', kind: 'present', name: what }
+          : leftOut(what, `The backup has only the name of ${what}. Create it again.${doubt}`),
+    ),
+    ...loads.map(load =>
+      leftOut(`the routine load ${load.database}.${load.name}`, recreateRoutineLoadInstructions(load)),
+    ),
   ];
 }

@@ -122,6 +122,10 @@ function targetText({ kind, database, name, takes, user }: GrantTarget): string 
   return names.length === 0 ? kind : `${kind} ${sqlName(...names)}${takes === undefined ? '' : `(${takes})`}`;
 }
 
+/** Returns the right without its grantee, for a sentence. */
+export const rightText = ({ privilege, on, mayPassOn }: Grant): string =>
+  `${privilege} ON ${targetText(on)}${mayPassOn ? ' WITH GRANT OPTION' : ''}`;
+
 export const grantStatement = ({ privilege, on, to, mayPassOn }: Grant): string =>
   `GRANT ${privilege} ON ${targetText(on)} TO ${granteeSql(to)}${mayPassOn ? ' WITH GRANT OPTION' : ''}`;
 

@@ -29,7 +29,7 @@ export async function readResourceGroups(sql: Queryable): Promise<ResourceGroup[
  */
 const UNSET = /^\w+=(null|0|)$|^spill_mem_limit_threshold=100%$|^type=NORMAL$|^mem_pool=default_mem_pool$/i;
 
-function propertiesOf({ name, id: _id, classifiers: _classifiers, ...columns }: SqlRow): Record<string, string> {
+export function propertiesOf({ name, id: _id, classifiers: _classifiers, ...columns }: SqlRow): Record<string, string> {
   // Leave out the `cpu_weight` of StarRocks' default group: StarRocks derives it from the machines' cores.
   const isOfMachines = (key: string): boolean => name === 'default_wg' && key === 'cpu_weight';
   const set = Object.entries(columns).filter(([key, value]) => !UNSET.test(`${key}=${value}`) && !isOfMachines(key));
@@ -90,7 +90,7 @@ export function resourceGroupChanges(wanted: readonly ResourceGroup[], present: 
     // Skip a missing group if only its classifiers are to be restored: it cannot be created without properties.
     if (now === undefined && Object.keys(group.properties).length === 0) return [];
     const statements = now === undefined ? [createStatement(group)] : alterStatements(group, now);
-    return statements.map(statement => ({ what: `the resource group ${group.name}`, statements: [statement] }));
+    return { what: `the resource group ${group.name}`, statements };
   });
 }
 

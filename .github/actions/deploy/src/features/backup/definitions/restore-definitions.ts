@@ -1,6 +1,6 @@
+import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { readExistingTables } from '../../../remote/starrocks/databases.ts';
-import { splitStatements } from '../../../remote/starrocks/split-statements.ts';
-import type { BackupOrRestoreRun } from '../backup-or-restore-run.ts';
+import type { ItemResult } from '../../../report/item-result.ts';
 import { BACKUP_FILE_NAMES, type BackupManifest } from '../decide/manifest.ts';
 import {
   type RestorePlan,
@@ -9,8 +9,7 @@ import {
   restoresUnderDifferentName,
   scopeHasDatabase,
 } from '../decide/restore-plan.ts';
-import { LOCKED_PASSWORD_HASH } from './accounts.ts';
-import { applyDefinitions, passwordResetNeededNotes } from './apply-definitions.ts';
+import { applyDefinitions, describeGains, openResult } from './apply-definitions.ts';
 import {
   type ClusterDefinitions,
   definitionsOfCluster,
@@ -18,39 +17,31 @@ import {
   definitionsOfTable,
   NO_DEFINITIONS,
 } from './definitions.ts';
-import { executeSqlChanges, type Queryable, rejectedSqlChangeMessage, type SqlChange } from './sql-changes.ts';
-import type { TableSettings } from './tables-and-views.ts';
+import { isClusterDefinitions } from './definitions-schema.ts';
+import { grantStatement } from './grants.ts';
+import { parseLegacyScript } from './legacy-script.ts';
+import type { Session } from './sql-changes.ts';
+import { type TableSettings, viewLabelForMessages } from './tables-and-views.ts';
 
 /** The users, grants, views and settings that a backup keeps beside its data snapshots. */
 export interface SavedDefinitions {
-  /** The definitions as data; empty for an old backup (manifest format 1), which has `text` instead. */
+  /** The content of definitions.json; empty for a backup of format 1. */
   readonly definitions: ClusterDefinitions;
-  /** The definitions as an SQL script, as an old backup (manifest format 1) stores them; null for newer backups. */
-  readonly text: string | null;
+  /** The content of definitions.sql, which only a backup of format 1 has. */
+  readonly script: ClusterDefinitions | null;
 }
 
 /**
- * Reads a backup's users, grants, views and settings. Does not fail if the bucket has lost them, because the data can
- * still be restored.
+ * Parses definitions.sql (format 1) or definitions.json (format 2). A lost or broken file becomes an entry of `untold`,
+ * because the data can still be restored.
+ * @param text null if the bucket has lost the file
  */
-export async function readSavedDefinitions(
-  run: BackupOrRestoreRun,
-  { name, format }: BackupManifest,
-): Promise<SavedDefinitions> {
-  const { bucket } = run.connected;
-  const found = await bucket.find(
-    `${name}/${format === 1 ? BACKUP_FILE_NAMES.definitions : BACKUP_FILE_NAMES.catalog}`,
-  );
-  if (format === 1 && found !== null) return { definitions: NO_DEFINITIONS, text: found };
-  try {
-    return { definitions: JSON.parse(found ?? ''), text: null };
-  } catch {
-    const lost = {
-      what: 'users, grants, views or settings',
-      why: 'the bucket does not have them as they were written',
-    };
-    return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, text: null };
-  }
+export function parseSavedDefinitions(format: 1 | 2, text: string | null): SavedDefinitions {
+  if (format === 1 && text !== null) return { definitions: NO_DEFINITIONS, script: parseLegacyScript(text) };
+  const found = parseJson(text ?? '');
+  if (isClusterDefinitions(found)) return { definitions: found, script: null };
+  const lost = { what: 'users, grants, views or settings', why: 'the bucket does not have them as they were written' };
+  return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, script: null };
 }
 
 /** Returns the databases that had tables when the backup was made, but whose data is not in the backup. */
@@ -69,135 +60,79 @@ export const restoredTableSettings = (
   });
 };
 
-/** The data that a run has restored. */
-interface RestoredData {
-  readonly part: RestoreScope;
+/** The data whose definitions are to be restored. */
+export interface DefinitionsTarget {
+  readonly scope: RestoreScope;
   readonly plans: readonly RestorePlan[];
-  /**
-   * The databases whose data was not restored. No views are created in them, because the next restore would then see
-   * the database as already in use.
-   */
+  /** The databases whose data did not come back. They get no views, or the next restore would find them in use. */
   readonly failed: readonly string[];
-  /** True if this run continues a restore that an earlier run began. */
+  /** True if a killed run may have restored some of the definitions already. */
   readonly isResumed: boolean;
+  /** How many BEs can hold a replica. */
+  readonly backends: number;
+}
+
+/** Returns the sentences about the users and roles that `restoreDefinitions` would create, and the rights it would give. */
+export async function describeRightsToRestore(
+  sql: Session,
+  saved: SavedDefinitions,
+  target: DefinitionsTarget,
+): Promise<string[]> {
+  if (saved.script !== null && target.scope.kind !== 'all') return [];
+  return describeGains(await definitionsToRestore(sql, saved, target), { ...target, sql });
 }
 
 /**
- * Restores the users, grants, views and settings that belong to the restored data.
- * @returns a sentence about each one that differs from the backup
+ * Restores the users, grants, views and settings that belong to the restored data, and returns a result for each. The
+ * messages name every new user, role and right. Closes the session of `sql`, so nothing else may use it meanwhile.
  */
 export async function restoreDefinitions(
-  run: BackupOrRestoreRun,
-  kept: SavedDefinitions,
-  back: RestoredData,
-): Promise<string[]> {
-  const { sql } = run.connected;
-  const { part, plans, isResumed } = back;
-  if (kept.text === null) {
-    const into = { sql, backends: Math.max(1, run.storingBackendCount), isResumed };
-    return applyDefinitions(await definitionsToRestore(run, kept, back), into, what => run.doing(what));
-  }
-  run.notes.push(NOT_IN_FORMAT_1);
-  if (plans.some(restoresUnderDifferentName)) return [];
-  run.doing('restoring users, grants and views');
-  if (part.kind === 'all') return replayLegacyBackupSql(sql, kept.text);
-  return findLegacyBackupStatements(kept.text, part.database, part.kind === 'table' ? part.table : null).map(
-    line =>
-      `This backup has it only in ${BACKUP_FILE_NAMES.definitions}, so it did not come back with ${restoreScopeName(part)}: ${line}`,
-  );
+  sql: Session,
+  saved: SavedDefinitions,
+  target: DefinitionsTarget,
+  doing: (what: string) => void,
+): Promise<ItemResult[]> {
+  const wanted = await definitionsToRestore(sql, saved, target);
+  const into = { ...target, sql, backends: Math.max(1, target.backends) };
+  if (saved.script === null) return applyDefinitions(wanted, into, doing);
+  const name = BACKUP_FILE_NAMES.definitions;
+  const limits: ItemResult = { item: 'definition', kind: 'present', name, message: NOT_IN_FORMAT_1 };
+  if (target.scope.kind !== 'all') return [...onlyInScript(wanted, target.scope), limits];
+  const results = await applyDefinitions(wanted, into, doing);
+  const guessed = results.filter(one => one.name.startsWith('SET DEFAULT ROLE ') && one.kind === 'verified');
+  return [...results, ...(guessed.length === 0 ? [] : [openResult('differs', 'the default roles', ALL_ROLES)]), limits];
 }
 
 const NOT_IN_FORMAT_1 =
   'Release 0.3.0 has made this backup. It knows no colocation, no numbers of replicas, no global variables and no properties of users.';
 
+const ALL_ROLES =
+  'This backup does not know default roles, so all roles of a user are in force at each login. SET DEFAULT ROLE chooses fewer.';
+
+/** Names the definitions of a database or table in a backup of format 1, which come back only with `all`. */
+const onlyInScript = ({ accounts, views, loads }: ClusterDefinitions, scope: RestoreScope): ItemResult[] =>
+  [
+    ...accounts.grants.map(grantStatement),
+    ...views.filter(({ type }) => type !== 'VIEW').map(viewLabelForMessages),
+    ...loads.map(({ database, name }) => `the routine load ${database}.${name}`),
+  ].map(name => {
+    const reason = `This backup has it only in ${BACKUP_FILE_NAMES.definitions}`;
+    return openResult('left-out', name, `${reason}, so it did not come back with ${restoreScopeName(scope)}: ${name}.`);
+  });
+
 async function definitionsToRestore(
-  run: BackupOrRestoreRun,
-  kept: SavedDefinitions,
-  { part, plans, failed }: RestoredData,
+  sql: Session,
+  saved: SavedDefinitions,
+  { scope, plans, failed }: DefinitionsTarget,
 ): Promise<ClusterDefinitions> {
-  const { definitions } = kept;
-  if (part.kind === 'all')
-    return definitionsOfCluster(definitions, name => scopeHasDatabase(part, name) && !failed.includes(name));
+  const all = saved.script ?? saved.definitions;
+  if (scope.kind === 'all')
+    return definitionsOfCluster(all, name => scopeHasDatabase(scope, name) && !failed.includes(name));
+  if (failed.includes(scope.database)) return NO_DEFINITIONS;
   // Data that is restored as a copy under another name gets only its table settings, and no grants or views.
   if (plans.some(restoresUnderDifferentName))
-    return { ...NO_DEFINITIONS, tables: plans.flatMap(plan => restoredTableSettings(kept, plan)) };
-  if (part.kind === 'database') return definitionsOfDatabase(definitions, part.database);
-  const present = await readExistingTables(run.connected.sql, part.database);
-  return definitionsOfTable(definitions, part, [...(present.get(part.database)?.keys() ?? [])]);
-}
-
-/**
- * Splits the SQL script of an old backup (manifest format 1) into statements. Such a backup stores its users, grants
- * and views as the SQL that StarRocks displayed.
- */
-const statementsIn = (text: string): string[] =>
-  // Strip the comments that precede a statement.
-  splitStatements(text).statements.map(({ sql }) => sql.replace(/^(--[^\n]*\n|\s)+/, ''));
-
-const firstLine = (statement: string): string => statement.split('\n', 1)[0] ?? '';
-
-/**
- * Whether a saved statement creates a routine load. A restore never runs such a statement: it has no Kafka offsets, and
- * it would wrongly set the CSV escape character to the digit 0.
- */
-const isLoad = (statement: string): boolean => /^CREATE ROUTINE LOAD /.test(statement);
-
-/** Whether a statement sets up root. These are skipped: every cluster has root already, and only root may run them. */
-const isAboutRoot = (statement: string): boolean =>
-  /^(CREATE USER IF NOT EXISTS|GRANT 'root' TO|SET DEFAULT ROLE ALL TO) 'root'@'%'/.test(statement);
-
-const isGrant = ({ what }: SqlChange): boolean => /^GRANT /.test(what);
-
-const named = (statements: readonly string[], form: RegExp): string[] =>
-  statements.flatMap(statement => form.exec(statement)?.[1] ?? []);
-
-/**
- * Restores users, grants and views by running the SQL script of an old backup (manifest format 1). Skips routine loads,
- * and leaves existing objects as they are.
- * @returns a sentence about each object that still differs from the backup
- */
-async function replayLegacyBackupSql(sql: Queryable, text: string): Promise<string[]> {
-  const all = statementsIn(text).filter(statement => !isAboutRoot(statement));
-  const before = new Set((await sql.query('SHOW ALL AUTHENTICATION')).map(({ UserIdentity: user }) => user));
-  const changes = all.filter(one => !isLoad(one)).map(one => ({ what: firstLine(one), statements: [one] }));
-  const first = await executeSqlChanges(sql, changes);
-  // Send refused grants a second time: the saved SQL lists grants before the objects that they refer to.
-  const refused = [...first.filter(one => !isGrant(one)), ...(await executeSqlChanges(sql, first.filter(isGrant)))];
-  const sent = all.filter(one => !refused.some(({ statements }) => statements.includes(one)));
-  const withPassword = sent.filter(one => one.endsWith(` AS '${LOCKED_PASSWORD_HASH}'`));
-  const locked = named(withPassword, /^CREATE USER IF NOT EXISTS (.+) IDENTIFIED WITH /s);
-  const active = named(sent, /^SET DEFAULT ROLE ALL TO (.+)$/).filter(user => !before.has(user));
-  return [
-    ...refused.map(rejectedSqlChangeMessage),
-    ...passwordResetNeededNotes(locked.filter(user => !before.has(user))),
-    ...(active.length === 0 ? [] : [`${ALL_ROLES} ${active.join(', ')}. SET DEFAULT ROLE chooses fewer.`]),
-    ...named(all, /^CREATE ROUTINE LOAD (\S+)/).map(
-      name => `The routine load ${name} did not come back: this backup does not know its offsets. Create it again.`,
-    ),
-  ];
-}
-
-const ALL_ROLES = 'This backup does not know default roles, so all their roles are in force at each login of';
-
-/**
- * Searches the SQL script of an old backup for the statements about one database or table, and returns the first line
- * of each.
- * @param table null for the whole database
- */
-function findLegacyBackupStatements(text: string, database: string, table: string | null): string[] {
-  let used = '';
-  const isAbout = (statement: string): boolean => {
-    used = /^USE `(.*)`$/.exec(statement)?.[1] ?? used;
-    const line = firstLine(statement);
-    if (table !== null)
-      return (
-        line.includes(` ${database}.${table} TO `) ||
-        (used === database && isLoad(line) && line.split(/[ ,]/)[5] === table)
-      );
-    const isGrantOn = line.includes(` ${database}.`) || line.includes(` DATABASE ${database} `);
-    return /^GRANT /.test(line)
-      ? isGrantOn
-      : used === database && /^CREATE (MATERIALIZED|EXTERNAL|ROUTINE) /.test(line);
-  };
-  return statementsIn(text).filter(isAbout).map(firstLine);
+    return { ...NO_DEFINITIONS, tables: plans.flatMap(plan => restoredTableSettings(saved, plan)) };
+  if (scope.kind === 'database') return definitionsOfDatabase(all, scope.database);
+  const present = await readExistingTables(sql, scope.database);
+  return definitionsOfTable(all, scope, [...(present.get(scope.database)?.keys() ?? [])]);
 }

@@ -10,7 +10,7 @@ type Properties = Readonly<Record<string, string>>;
  */
 export interface RoutineLoad extends TableName {
   readonly name: string;
-  /** The job's state: `RUNNING`, `PAUSED` or `NEED_SCHEDULE`. */
+  /** The job's state: `RUNNING`, `PAUSED` or `NEED_SCHEDULE`; '' in a backup of format 1. */
   readonly state: string;
   /** By partition of the topic: the last offset that was loaded, or a word such as `OFFSET_BEGINNING`. */
   readonly progress: Properties;
@@ -69,6 +69,7 @@ const nextOffset = (last: string): string =>
 /** Returns a note that tells the user how to recreate a routine load at the Kafka offsets that the backup recorded. */
 export function recreateRoutineLoadInstructions({ database, table, name, state, progress, job }: RoutineLoad): string {
   const stopped = `The routine load ${database}.${name} did not come back${state === 'PAUSED' ? '; it was paused' : ''}.`;
+  if (state === '') return `${stopped} This backup does not know its offsets. Create it again.`;
   if (job === null) return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;
   const offsets = Object.keys(progress).length > 0 && {
     kafka_partitions: Object.keys(progress).join(','),

@@ -1,13 +1,19 @@
 import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { bareStarRocksErrorText, isTransientFault, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import type { Gain } from './gained-rights.ts';
 
 export type Queryable = Pick<ClusterSql, 'query'>;
+export type Session = Pick<ClusterSql, 'query' | 'close'>;
 
 /** The SQL statements that restore one user, grant, view or setting. They are safe to send twice. */
 export interface SqlChange {
   /** The name in messages, such as `the view sales.by_day`. */
   readonly what: string;
+  /** Empty if the cluster has the definition already. */
   readonly statements: readonly string[];
+  readonly gain?: Gain;
+  /** A sentence that says why the definition cannot be created. There are no statements then. */
+  readonly leftOut?: string;
 }
 
 export interface RejectedSqlChange extends SqlChange {

@@ -28,9 +28,10 @@ export async function readNonDefaultVariables(sql: Queryable, all: GlobalVariabl
 }
 
 export const setGlobalVariableChanges = (wanted: GlobalVariables, present: GlobalVariables): SqlChange[] =>
-  Object.entries(wanted)
-    .filter(([name, value]) => present[name] !== value)
-    .map(([name, value]) => ({
-      what: `the global variable ${name} = ${value}`,
-      statements: [setGlobalStatement(name, value)],
-    }));
+  Object.entries(wanted).map(([name, value]) => ({
+    what: `the global variable ${name} = ${value}`,
+    statements: present[name] === value ? [] : [setGlobalStatement(name, value)],
+    ...(/^activate_all_roles_on_login$/i.test(name) && { gain: ALL_ROLES_AT_LOGIN }),
+  }));
+
+const ALL_ROLES_AT_LOGIN = { verb: 'give', to: 'every user', what: 'all their roles at each login' } as const;

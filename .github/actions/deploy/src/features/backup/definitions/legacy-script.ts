@@ -1,0 +1,101 @@
+import { sqlTokens } from '../../../remote/starrocks/split-statements.ts';
+import { LOCKED_PASSWORD_HASH, type SqlUser } from './accounts.ts';
+import { type ClusterDefinitions, NO_DEFINITIONS } from './definitions.ts';
+import { type Grantee, parseGrantRows, parseUserName, userIdentitySql } from './grants.ts';
+import { propertiesOf, type ResourceGroup } from './resource-groups.ts';
+
+/**
+ * Reads definitions.sql of a backup of format 1 into data, so that none of it is sent as it is: the script holds what
+ * StarRocks displayed, with names unquoted. Accounts count only before the first view, whose text anybody may write.
+ */
+export function parseLegacyScript(script: string): ClusterDefinitions {
+  const at = `${script}\n-- views of `.indexOf('\n-- views of ');
+  const lines = script.slice(0, at).split(/;?\n/);
+  const known = /^(--|$|CREATE (ROLE|USER|RESOURCE GROUP) IF NOT EXISTS |GRANT |SET DEFAULT ROLE ALL TO )/;
+  const objects = parseObjects(script.slice(at));
+  return {
+    ...NO_DEFINITIONS,
+    ...parseAccounts(lines),
+    ...objects,
+    groups: captures(lines, /^CREATE RESOURCE GROUP IF NOT EXISTS `(.+?)` TO \((.*?)\) WITH (.*)/).map(parseGroup),
+    untold: [...lines.filter(line => !known.test(line)).map(strangeStatement), ...objects.untold],
+  };
+}
+
+const captures = (texts: readonly string[], form: RegExp): string[][] =>
+  texts.flatMap(text => (form.test(text) ? [form.exec(text)?.slice(1) ?? []] : []));
+
+/** Names only the first words, because the rest may hold a secret. */
+const strangeStatement = (text: string) => ({
+  what: `usable form of \`${/^[\w ]{0,60}/.exec(text)?.[0].trim()}\``,
+  why: 'release 0.3.0 wrote no such statement, so it was not run',
+});
+
+const LITERAL = /'((?:[^'\\]|\\.)*)'/g;
+const literalsIn = (text: string): string[] =>
+  [...text.matchAll(LITERAL)].map(([, value = '']) => value.replace(/\\(.)/g, '$1'));
+
+function parseAccounts(lines: readonly string[]): Pick<ClusterDefinitions, 'accounts' | 'habits'> {
+  const given = captures(lines, /^(GRANT .* TO (?:ROLE '?(\w+)'?|(?:USER )?(\S+))(?: WITH GRANT OPTION)?|GRANT .*)$/);
+  const rights = given.map(([text = '', role, identity = '']) => {
+    const user = parseUserName(identity);
+    const to: Grantee | null = role !== undefined ? { role } : user && { user };
+    const parsed = to === null ? { roles: [], grants: [], others: [text] } : parseGrantRows([{ Grants: text }], to);
+    return { ...parsed, to: role ?? identity };
+  });
+  const rolesOf = (name: string): string[] => rights.flatMap(({ to, roles }) => (to === name ? roles : []));
+  const created = captures(lines, /^CREATE USER IF NOT EXISTS (\S+)(?: IDENTIFIED WITH (\w+)(?: AS (.+))?)?$/);
+  const users = created.flatMap(([identity = '', plugin, secret = '']): SqlUser[] => {
+    const [user, [as = null]] = [parseUserName(identity), literalsIn(secret)];
+    const login = plugin === undefined ? 'open' : as === LOCKED_PASSWORD_HASH ? 'password' : { plugin, as };
+    return user === null || identity === "'root'@'%'" ? [] : [{ ...user, login, roles: rolesOf(identity) }];
+  });
+  const roles = [...captures(lines, /^CREATE ROLE IF NOT EXISTS `(\w+)`$/).flat(), 'public'];
+  return {
+    accounts: {
+      roles: roles.map(name => ({ name, comment: '', roles: rolesOf(name) })),
+      users,
+      grants: rights.flatMap(({ grants }) => grants),
+      otherRights: rights.flatMap(({ others }) => others),
+    },
+    habits: users
+      .filter(user => lines.includes(`SET DEFAULT ROLE ALL TO ${userIdentitySql(user)}`))
+      .map(user => ({ user, defaultRoles: user.roles, properties: {} })),
+  };
+}
+
+function parseGroup([name = '', rules = '', settings = '']: readonly string[]): ResourceGroup {
+  const classifiers = rules.split(/\), \((?=\w)/).map(text => {
+    const pairs = captures(text.split(/, (?=\w+(?:='| in \())/), /^(\w+)(.*)/);
+    return Object.fromEntries(pairs.map(([key, values = '']) => [key, literalsIn(values).join().split(',')]));
+  });
+  const pairs = settings.split(/(?<='), (?=')/).map(literalsIn);
+  return { name, classifiers, properties: propertiesOf(Object.fromEntries(pairs)) };
+}
+
+function parseObjects(script: string): Pick<ClusterDefinitions, 'databases' | 'views' | 'loads' | 'untold'> {
+  // The script has an empty line after each of these statements. Any other semicolon has come out of a name.
+  const ends = sqlTokens(script).filter(({ text, index }) => text === ';' && /^;\n(\n|$)/.test(script.slice(index)));
+  const starts = [0, ...ends.map(({ index }) => index + 1)];
+  let found = NO_DEFINITIONS;
+  for (const [at, start] of starts.entries()) {
+    const text = script.slice(start, ends[at]?.index).replace(/^(--.*|\s)+/, '');
+    const database = found.databases.at(-1) ?? '';
+    const [, used] = /^USE `([^`]+)`$/.exec(text) ?? [];
+    const [, kind, name = ''] = /^CREATE (VIEW|MATERIALIZED VIEW|EXTERNAL TABLE) `([^`]+)`/.exec(text) ?? [];
+    const [, load, table = ''] = /^CREATE ROUTINE LOAD [^.\s]+\.(\S+) on ([^,\n]*)/.exec(text) ?? [];
+    if (used !== undefined) found = { ...found, databases: [...found.databases, used] };
+    else if (kind !== undefined) {
+      const type = kind.endsWith('VIEW') ? kind.replace(' ', '_') : (/\n\) ENGINE=(\w+)/.exec(text)?.[1] ?? '');
+      found = { ...found, views: [...found.views, { database, table: name, type, text }] };
+    } else if (load !== undefined)
+      found = {
+        ...found,
+        loads: [...found.loads, { database, table, name: load, state: '', progress: {}, job: null }],
+      };
+    else if (!/^(CREATE DATABASE IF NOT EXISTS `[^`]+`)?$/.test(text))
+      found = { ...found, untold: [...found.untold, strangeStatement(text)] };
+  }
+  const { databases, views, loads, untold } = found;
+  return { databases, views, loads, untold };
+}
