@@ -51,7 +51,7 @@ it('passes over an FE whose port is closed', async () => {
 
 it('connects to no FE that the run has stopped', async () => {
   away = ['first', 'second'];
-  await expect(send('SELECT 1')).rejects.toThrow('No FE runs');
+  await expect(send('SELECT 1')).rejects.toThrow('No FE can be reached');
   away = ['first'];
   await send('SELECT 2');
   expect(arrived()).toEqual([[], ['SELECT 2']]);

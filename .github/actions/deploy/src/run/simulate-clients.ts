@@ -4,6 +4,7 @@ import type { WriteProbeRowCounts } from '../planner/verify/interruption.ts';
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import type { SqlConnection } from '../remote/starrocks/client.ts';
+import { FeChoice } from '../remote/starrocks/fe-choice.ts';
 import { sqlAccountOf } from '../remote/starrocks/login.ts';
 import { streamLoad } from '../remote/starrocks/node-http.ts';
 import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
@@ -24,7 +25,6 @@ import {
   CLIENT_STATEMENT_TIMEOUT_MS,
   ClientSession,
   type FrontendConnectionSettings,
-  FrontendFailover,
   STATEMENT_INTERVAL_MS,
 } from './client-session.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
@@ -138,7 +138,7 @@ interface WriterOptions extends FrontendConnectionSettings, TestTableReplicaAndB
 export class TestRowWriter {
   readonly #options: WriterOptions;
   readonly #session: ClientSession;
-  readonly #loadsAt: FrontendFailover;
+  readonly #loadsAt: FeChoice;
   readonly #acknowledged: Record<TestWriteMethod, number> = { inserts: 0, loads: 0 };
   readonly #running = new Map<TestWriteMethod, Promise<void>>();
   #timer: NodeJS.Timeout | undefined;
@@ -149,7 +149,7 @@ export class TestRowWriter {
     const isAway = (fe: string): boolean => options.probes.isAway(fe);
     this.#options = options;
     this.#session = new ClientSession(options, isAway);
-    this.#loadsAt = new FrontendFailover(options.frontends, isAway);
+    this.#loadsAt = new FeChoice(() => options.frontends.filter(({ address }) => !isAway(address)));
   }
 
   /** Why the last attempt failed, as a clause. */

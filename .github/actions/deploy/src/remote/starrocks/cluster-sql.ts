@@ -1,8 +1,8 @@
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
-import type { SqlConnection } from './client.ts';
-import { type FeQueryOptions, type MachineRoute, sqlAccessToFe } from './cluster-state.ts';
-import { isPasswordError, logInToFe } from './login.ts';
-import { connectToFirstReachable, type RetryPolicy } from './retry.ts';
+import type { FeQueryOptions, MachineRoute } from './cluster-state.ts';
+import { FeChoice } from './fe-choice.ts';
+import { isPasswordError } from './login.ts';
+import type { RetryPolicy } from './retry.ts';
 import type { SqlRow } from './rows.ts';
 import { isTransientFailure, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
@@ -23,13 +23,11 @@ interface Options extends FeQueryOptions {
  */
 export class ClusterSql {
   readonly #options: Options;
+  readonly #fes = new FeChoice(() => this.#options.frontends());
   readonly #session = new SqlSession({
-    logIn: () => this.#logInToAny(),
+    logIn: () => this.#fes.logIn(this.#options),
     disconnectsAfter: error => !(error instanceof SqlFailure) || isTransientFailure(error),
   });
-  /** The address of this session's FE, and that of the last known leader. */
-  #at: string | null = null;
-  #leader: string | null = null;
 
   constructor(options: Options) {
     this.#options = options;
@@ -49,8 +47,9 @@ export class ClusterSql {
    * of forwarding them. Falls back to another FE if the leader cannot be reached.
    */
   async ofLeader(statement: string): Promise<SqlRow[]> {
-    this.#leader = (await this.#options.leader()) ?? this.#leader;
-    if (this.#leader !== null && this.#leader !== this.#at) this.close();
+    const leader = (await this.#options.leader()) ?? this.#fes.preferred;
+    this.#fes.preferred = leader;
+    if (leader !== null && leader !== this.#fes.current?.address) this.close();
     return this.query(statement);
   }
 
@@ -79,17 +78,5 @@ export class ClusterSql {
   async #recoverFrom(error: unknown): Promise<boolean> {
     if (error instanceof SqlFailure) return isTransientFailure(error);
     return error instanceof DeployError && !isPasswordError(error) && this.#options.reconnect();
-  }
-
-  #logInToAny(): Promise<SqlConnection> {
-    const leads = ({ address }: MachineRoute): number => Number(address === this.#leader);
-    const leaderFirst = this.#options.frontends().toSorted((a, b) => leads(b) - leads(a));
-    return connectToFirstReachable(leaderFirst, fe => this.#logIn(fe), { isFinal: isPasswordError });
-  }
-
-  async #logIn(fe: MachineRoute): Promise<SqlConnection> {
-    const { sql } = await logInToFe(sqlAccessToFe(fe, this.#options));
-    this.#at = fe.address;
-    return sql;
   }
 }

@@ -171,10 +171,12 @@ export async function probeNode(
  */
 export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQueryOptions): FeConnectionSettings {
   const { query_port, user, password, timeoutMs, session, volume } = options;
+  const unreachable = (why: string) =>
+    new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${why}.`);
   const connect = () =>
-    forward(address, query_port).catch(error => {
-      if (error instanceof DeployError || isPortClosed(error)) throw error;
-      throw new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${error}`);
+    withDeadline(forward(address, query_port), { ms: timeoutMs, late: () => unreachable('no answer') }).catch(error => {
+      // ssh2 throws errors of its own, such as for a closed port.
+      throw error instanceof DeployError ? error : unreachable(errorMessageWithoutPeriod(error));
     });
   return { connect, user, password, timeoutMs, session, volume };
 }

@@ -1,11 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hostPort } from '#compiler/contract/address.ts';
-import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { connectSql, type InteractiveSqlConnection, type StatementResult } from './client.ts';
-import { type MachineRoute, observeCluster } from './cluster-state.ts';
+import { type MachineRoute, observeCluster, sqlAccessToFe } from './cluster-state.ts';
+import { FeChoice } from './fe-choice.ts';
 import type { SqlAccount } from './login.ts';
-import { connectToFirstReachable, RETRY_SENTINEL, withRetries } from './retry.ts';
+import { RETRY_SENTINEL, withRetries } from './retry.ts';
 import { errorMessageWithoutPeriod, isTransientFailure, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
@@ -30,11 +29,6 @@ export interface LeaderSessionOptions extends SqlAccount {
   readonly say: (text: string) => void;
 }
 
-interface FeConnection {
-  readonly sql: InteractiveSqlConnection;
-  readonly ask: MachineRoute;
-}
-
 /**
  * After the first FE's machine is reached, how long to wait for the others. Their FEs are needed to confirm the leader.
  */
@@ -56,7 +50,9 @@ export class LeaderSession {
     disconnectsAfter: () => false,
   });
   readonly #settings: string[] = [];
-  #fe: MachineRoute | null = null;
+  /** The FEs that the next login may try. */
+  #candidates: readonly MachineRoute[] = [];
+  readonly #fes = new FeChoice(() => this.#candidates);
 
   constructor(options: LeaderSessionOptions) {
     this.#options = options;
@@ -64,7 +60,7 @@ export class LeaderSession {
 
   /** Address of the FE; null before the first login. */
   get address(): string | null {
-    return this.#fe?.address ?? null;
+    return this.#fes.current?.address ?? null;
   }
 
   get user(): string {
@@ -87,9 +83,9 @@ export class LeaderSession {
 
   /** Kills the running statement. Closes the connection if StarRocks does not end the statement in time. */
   async cancel(isOver: Promise<unknown>): Promise<void> {
-    const sql = this.#session.connection;
-    if (sql === null || this.#fe === null) return;
-    const killed = this.#logIn(this.#fe)
+    const [sql, fe] = [this.#session.connection, this.#fes.current];
+    if (sql === null || fe === null) return;
+    const killed = this.#logIn(fe)
       .then(other => other.query(`KILL QUERY ${sql.id}`).finally(() => other.close()))
       .then(() => isOver)
       .then(() => true);
@@ -102,20 +98,19 @@ export class LeaderSession {
   }
 
   async #logInToLeader(): Promise<InteractiveSqlConnection> {
-    const { sql, ask } = await this.#waitForLeader();
-    const isFirst = this.#fe === null;
-    this.#fe = ask;
+    const isFirst = this.address === null;
+    const sql = await this.#waitForLeader();
     // Replay the session's USE and SET statements. Ignore failures, such as USE of a dropped database, which must not
     // keep the user from reconnecting.
     for (const setting of this.#settings) await sql.query(setting).catch(() => undefined);
-    if (!isFirst) this.#options.say(`Connected again, to ${ask.address}.`);
+    if (!isFirst) this.#options.say(`Connected again, to ${this.address}.`);
     return sql;
   }
 
-  #waitForLeader(): Promise<FeConnection> {
+  #waitForLeader(): Promise<InteractiveSqlConnection> {
     const { ways, takesAny, patienceMs, say } = this.#options;
     let hasSaid = false;
-    return withRetries<FeConnection>(
+    return withRetries<InteractiveSqlConnection>(
       { limitMs: patienceMs, pauseMs: PAUSE_MS, shouldRetry: () => false },
       async isLate => {
         const asks = await reachableFes(ways);
@@ -126,7 +121,7 @@ export class LeaderSession {
         if (isLate()) {
           if (!takesAny) throw new SqlFailure('no-leader', `No FE leads: ${opened}.`);
           const any = await this.#any(asks);
-          say(`No FE leads. ${any.ask.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
+          say(`No FE leads. ${this.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
           return any;
         }
         if (!hasSaid) say(`No FE leads now. Waiting for at most ${patienceMs / 1000} s …`);
@@ -141,14 +136,14 @@ export class LeaderSession {
    * @returns the reason if it does not answer, which the other FEs may not have noticed yet
    * @throws SqlFailure if it refuses the login
    */
-  async #leader(address: string, asks: readonly MachineRoute[]): Promise<FeConnection | string> {
+  async #leader(address: string, asks: readonly MachineRoute[]): Promise<InteractiveSqlConnection | string> {
     // If the leader's machine was not reached under this address, which may be a host name, tunnel through another
     // machine.
     const [asked] = asks;
     const ask = asks.find(one => one.address === address) ?? (asked && { ...asked, address });
     if (ask === undefined) return 'no FE was reached';
     try {
-      return { ask, sql: await this.#logIn(ask) };
+      return await this.#any([ask]);
     } catch (error) {
       if (!(error instanceof DeployError) || (error instanceof SqlFailure && !isTransientFailure(error))) throw error;
       return errorMessageWithoutPeriod(error);
@@ -169,21 +164,15 @@ export class LeaderSession {
     }
   }
 
-  #any(asks: readonly MachineRoute[]): Promise<FeConnection> {
-    return connectToFirstReachable(asks, async ask => ({ ask, sql: await this.#logIn(ask) }));
+  #any(asks: readonly MachineRoute[]): Promise<InteractiveSqlConnection> {
+    this.#candidates = asks;
+    return this.#fes.open(ask => this.#logIn(ask));
   }
 
+  /** Logs in as the user alone, and leaves the session's variables as the cluster has them. */
   async #logIn(ask: MachineRoute): Promise<InteractiveSqlConnection> {
     const { ways, user, password, timeoutMs } = this.#options;
-    const closed = (why: unknown) =>
-      new SqlFailure('closed', `${hostPort(ask.address, ways.query_port)} cannot be reached: ${why}.`);
-    const connect = () =>
-      withDeadline(ask.forward(ask.address, ways.query_port), { ms: timeoutMs, late: () => closed('no answer') }).catch(
-        error => {
-          // Wrap other errors, such as the one that ssh2 throws for a closed port, in a SqlFailure.
-          throw error instanceof DeployError ? error : closed(error instanceof Error ? error.message : error);
-        },
-      );
+    const { connect } = sqlAccessToFe(ask, { query_port: ways.query_port, user, password, timeoutMs });
     const log = (given: string | null) => connectSql(connect, { user, password: given, queryTimeoutMs: timeoutMs });
     try {
       return await log(password);

@@ -43,6 +43,7 @@ import {
   queryFeOrNull,
   sqlAccessToFe,
 } from './cluster-state.ts';
+import { FeChoice } from './fe-choice.ts';
 import {
   applyLiveSettings,
   applySettingsToOneFe,
@@ -137,18 +138,15 @@ export class LiveCluster {
     // Stop at a closed port, as a real client would. Tunnel through another machine only if the SSH route itself fails,
     // which a reboot can cause.
     const connect = () =>
-      connectToFirstReachable(proxies, ({ ask }) => ask.forward(moving.address, moving.port), {
-        isFinal: isPortClosed,
-      });
+      connectToFirstReachable(proxies, ({ ask }) => ask.forward(moving.address, moving.port), isPortClosed);
     return proxies.length === 0 ? [] : [{ connect }];
   }
 
   /** Reads the cluster's members as the leader lists them. Begins with the FE that answered last time. */
   async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_variables'>): Promise<World['cluster']> {
     const last = before.cluster.known ? before.cluster.value.asked : null;
-    const asks = this.frontends()
-      .filter(({ address }) => this.#mayAnswer(before.hosts, address, 'starrocks-fe'))
-      .toSorted((a, b) => Number(b.address === last) - Number(a.address === last));
+    const mayAnswer = ({ address }: MachineRoute) => this.#mayAnswer(before.hosts, address, 'starrocks-fe');
+    const asks = new FeChoice(() => this.frontends().filter(mayAnswer), last).inOrder();
     const rows = await observeCluster(asks, { ...this.#options, variables: variablesToRead(this.#desired, before) });
     if (!rows.known || rows.value.leader === null) return rows;
     this.#led.add(rows.value.leader);
@@ -329,7 +327,9 @@ export class LiveCluster {
 
   /** Runs `work` on the leader. If the leader's machine was not reached, another FE forwards the statements. */
   async #askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
-    const ask = this.#ways.ask(leader ?? '') ?? this.frontends()[0];
+    // An FE that is no longer declared may still lead.
+    const leading = this.#ways.ask(leader ?? '') ?? [];
+    const [ask] = new FeChoice(() => this.frontends().concat(leading), leader).inOrder();
     if (ask === undefined) return unknownWithReason('no FE was reached');
     return queryFeOrFailureReason(ask, { ...this.#options, session: ANSWERED_BY_LEADER }, work);
   }
@@ -407,9 +407,8 @@ export class LiveCluster {
     // Send FE settings to that FE itself and not to the leader, because each FE shows only its own settings.
     const isOfFe = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';
     const asked = isOfFe ? statement.node.host : leader;
-    const asks = this.frontends();
-    const ask = asks.find(({ address }) => address === asked) ?? (isOfFe ? undefined : asks[0]);
-    if (ask === undefined) throw noFeError();
+    const [ask, ...others] = new FeChoice(() => this.frontends(), asked).inOrder();
+    if (ask === undefined || (isOfFe && ask.address !== asked)) throw noFeError();
     const sql = sqlAccessToFe(ask, this.#options);
     const told = <S extends SqlStatement>(one: S): S =>
       rows.known ? statementWithRegisteredAddress(one, rows.value) : one;
@@ -420,7 +419,7 @@ export class LiveCluster {
       const { fe_ready, be_ready } = this.#desired.timeouts;
       await applySettingsWithRollback(told(statement), {
         access: isOfFe ? { ...sql, setAlone: values => applySettingsToOneFe(ask, values, this.#options) } : sql,
-        otherFes: isOfFe ? asks.filter(one => one !== ask).map(one => sqlAccessToFe(one, this.#options)) : [],
+        otherFes: isOfFe ? others.map(one => sqlAccessToFe(one, this.#options)) : [],
         look: () => this.#healthOf(statement, rows),
         patience: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
         progress: watcher?.told,

@@ -38,28 +38,22 @@ export async function withRetries<T>(
   }
 }
 
-interface FailoverOptions {
-  /** Returns true if the other candidates would fail in the same way, so that they are not tried. */
-  readonly isFinal?: (error: unknown) => boolean;
-  /** Thrown if there is no candidate. */
-  readonly noCandidate?: Error;
-}
-
 /**
  * Connects to one candidate after the other, and returns the first connection that succeeds.
+ * @param isFinal returns true if the other candidates would fail in the same way, so that they are not tried
  * @throws the error of the last one that was tried
  */
 export async function connectToFirstReachable<Candidate, Connection>(
   candidates: Iterable<Candidate>,
   connect: (candidate: Candidate) => Promise<Connection>,
-  { isFinal, noCandidate = new SqlFailure('no-leader', 'No FE can be reached.') }: FailoverOptions = {},
+  isFinal: (error: unknown) => boolean,
 ): Promise<Connection> {
-  let failure: unknown = noCandidate;
+  let failure: unknown = new SqlFailure('no-leader', 'No FE can be reached.');
   for (const candidate of candidates) {
     try {
       return await connect(candidate);
     } catch (error) {
-      if (isFinal?.(error) === true) throw error;
+      if (isFinal(error)) throw error;
       failure = error;
     }
   }
