@@ -23,7 +23,7 @@ it('a node that does not take a setting is remembered on its machine, and the ru
   const asked = vi.spyOn(MachineSessions.prototype, 'run').mockResolvedValue();
   const all = machines();
   const refusal = new DeployError({ code: 'E_SETTING', message: 'It still has 5000.', hint: '' });
-  vi.spyOn(all.live, 'apply').mockRejectedValue(refusal);
+  vi.spyOn(all.live.statements, 'apply').mockRejectedValue(refusal);
   const of = { service: 'starrocks-fe', expects: 'old', digest: 'new' } as const;
   const node = { host: '10.0.0.2', port: 9010 };
   const statement = { kind: 'setSettings', node, settings: { qe_slow_log_ms: '3000' }, ...of } as const;

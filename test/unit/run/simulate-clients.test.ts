@@ -48,7 +48,8 @@ it('writes the first row before the first node stops, because a BE that is down 
   } as unknown as RunOptions;
   const frontends = [{ address: '10.0.0.1', clock_skew_ms: 0, forward: () => fe.connect() }];
   const clients: SimulatedClients = {};
-  const machines = { live: { frontends: () => frontends, proxies: () => [] } } as unknown as ClusterMachines;
+  const live = { frontends: () => frontends, probes: { proxies: () => [] } };
+  const machines = { live } as unknown as ClusterMachines;
   const { before } = startSimulatedClients(options, machines, clients, deployed(desired));
   const step = (operation: Operation) => [{ operations: [operation] }] as unknown as Step[];
   const restart: Operation = { kind: 'restart', host: '10.0.0.2', service: 'starrocks-be', expects: '' };

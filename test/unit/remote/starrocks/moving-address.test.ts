@@ -29,11 +29,11 @@ async function tried(work: (live: LiveCluster) => Promise<unknown>, away = ''): 
 const probes =
   ({ hosts }: World) =>
   (live: LiveCluster) =>
-    Promise.allSettled(live.proxies(hosts).map(({ connect }) => connect()));
+    Promise.allSettled(live.probes.proxies(hosts).map(({ connect }) => connect()));
 
 describe('the address of clients', () => {
   it('gets no connection until a keepalived of the cluster is ready with it', async () => {
-    const asks = ({ hosts }: World) => tried(live => live.probeKeepalived(desired.hosts, hosts));
+    const asks = ({ hosts }: World) => tried(live => live.probes.probeKeepalived(desired.hosts, hosts));
     const earlier = withMachine(held, '10.0.0.1', machine => ({
       ...machine,
       keepalived: { address: '10.0.0.99', ready: true, holds: true },

@@ -263,12 +263,12 @@ test('tables are asked of an FE that answers, and of none while the query could 
   const whole = deployed(desired);
   const slow = { '10.0.0.1/starrocks-fe': timedOutAnswer(50), '10.0.0.3/starrocks-be': timedOutAnswer(50) };
   const world = { ...whole, answers: { ...whole.answers, ...slow } };
-  expect(await live.lowReplicasByDefinition(world)).toEqual({
+  expect(await live.replicas.lowReplicasByDefinition(world)).toEqual({
     known: false,
     reason: '10.0.0.3/starrocks-be does not answer',
   });
   expect(second.statements).toEqual([]);
-  expect(await live.lowReplicasByDefinition(withBackends(world, '10.0.0.3', { alive: false }))).toMatchObject({
+  expect(await live.replicas.lowReplicasByDefinition(withBackends(world, '10.0.0.3', { alive: false }))).toMatchObject({
     known: true,
   });
   expect([first.statements.length, second.statements.length]).toEqual([0, 1]);

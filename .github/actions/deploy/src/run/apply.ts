@@ -36,8 +36,8 @@ export async function applyPlan(
   const { timeouts, interrupt_jobs: mayInterrupt = true } = cluster;
   const { live } = machines;
   const tablets = new UnhealthyTabletMonitor({
-    tablets: leader => live.unhealthyTablets(leader),
-    cloneError: leader => live.cloneError(leader),
+    tablets: leader => live.replicas.unhealthyTablets(leader),
+    cloneError: leader => live.replicas.cloneError(leader),
     limitMs: timeouts.be_ready * 1000,
     onProgress,
   });
@@ -52,14 +52,14 @@ export async function applyPlan(
     },
   );
   const { fleet, before } = startSimulatedClients(options, machines, clients, start);
-  const ask = (leader: string) => live.runningJobs(leader);
+  const ask = (leader: string) => live.members.runningJobs(leader);
   const jobs = new RunningJobWaiter({ ask, onProgress, signal, limitMs: timeouts.jobs * 1000, mayInterrupt });
   const awaits = async (steps: readonly Step[], v: ClusterView) =>
     (await jobs.before(steps, v)) || (await tablets.before(steps, v)) || (await before(steps));
   const done = await converge(cluster, fleet, start, request, { approved, onProgress, signal, awaits, tablets });
   const notes = [
     ...jobs.notes,
-    ...overdueLoadNotes(live.loadWaits.overdue),
+    ...overdueLoadNotes(live.statements.loadWaits.overdue),
     ...samePasswordNotes(cluster, done.records),
     ...oldDataNotes(done.records),
   ];

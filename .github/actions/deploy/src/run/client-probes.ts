@@ -7,7 +7,7 @@ import {
 import { type Operation, serviceStoppedBy } from '../planner/world/operation.ts';
 import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
 import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
-import type { ClientEndpoint } from '../remote/starrocks/live-cluster.ts';
+import type { ClientEndpoint } from '../remote/starrocks/live/probes.ts';
 import { isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
 import { BACKEND_PROBE_SQL, FE_PROBE_SQL, LEADER_PROBE_SQL } from '../remote/starrocks/probe-statements.ts';
 import { ANSWERED_BY_LEADER } from '../remote/starrocks/session-variables.ts';

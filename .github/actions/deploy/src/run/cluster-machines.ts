@@ -13,7 +13,8 @@ import { MachineSessions } from '../remote/machine/sessions.ts';
 import type { DesiredState } from '../remote/repository/desired-state.ts';
 import type { RunProvenance } from '../remote/repository/provenance.ts';
 import type { SshLoginOptions } from '../remote/ssh/login.ts';
-import { hasBePortChanged, LiveCluster } from '../remote/starrocks/live-cluster.ts';
+import { hasBePortChanged } from '../remote/starrocks/live/probes.ts';
+import { LiveCluster } from '../remote/starrocks/live-cluster.ts';
 import { sqlAccountOf } from '../remote/starrocks/login.ts';
 import { volumeSettings } from '../remote/starrocks/storage-volume.ts';
 import type { FleetOperations, ObservationScope } from './converge-types.ts';
@@ -111,7 +112,7 @@ export class ClusterMachines implements FleetOperations {
     for (const host of leaving) this.#hosts.set(host.address, withLeavingServices(this.#hosts.get(host.address), host));
     const whole = leaving.map(host => this.#hosts.get(host.address) ?? host);
     const hosts = { ...world.hosts, ...(await this.#observed(whole)) };
-    const answers = await this.live.probeNodes(whole, hosts, world.cluster);
+    const answers = await this.live.probes.probeNodes(whole, hosts, world.cluster);
     return { ...world, hosts, leaving, answers: { ...world.answers, ...answers } };
   }
 
@@ -131,15 +132,15 @@ export class ClusterMachines implements FleetOperations {
     const [seen, rows, answers] = await Promise.all([
       Promise.all(machines.map(async address => [address, await again(address)] as const)),
       this.live.readRows({ ...before, hosts: settled }),
-      this.live.probeNodes(asked, settled, before.cluster),
+      this.live.probes.probeNodes(asked, settled, before.cluster),
     ]);
     const hosts = { ...before.hosts, ...Object.fromEntries(seen) };
-    const cluster = await this.live.withTableFacts(rows, hosts);
+    const cluster = await this.live.replicas.withTableFacts(rows, hosts);
     // Find the BEs whose port has changed, and probe them again: the first probe used the old port.
     const moved = asked.filter(host => hasBePortChanged(host, before.cluster, cluster));
     const [late, moving] = await Promise.all([
-      this.live.probeNodes(moved, settled, cluster),
-      this.live.probeKeepalived(asked, hosts),
+      this.live.probes.probeNodes(moved, settled, cluster),
+      this.live.probes.probeKeepalived(asked, hosts),
     ]);
     // Update the known settings with those just applied, instead of reading them again: a query that BEs run may hang
     // while one of them restarts.
@@ -147,8 +148,10 @@ export class ClusterMachines implements FleetOperations {
     const earlier = forgetDriftOfStoppedNodes(given, key => hasProcessEndedBetween(before.hosts, hosts, key));
     const world = { ...earlier, hosts, cluster, answers: { ...before.answers, ...answers, ...late, ...moving } };
     const [switches, blacklists] = await Promise.all([
-      cluster.known ? this.live.switches(hosts) : {},
-      cluster.known && (of === 'all' || hasUnreadOrAutomaticBlacklists(before)) ? this.live.blacklists(world) : {},
+      cluster.known ? this.live.settings.switches(hosts) : {},
+      cluster.known && (of === 'all' || hasUnreadOrAutomaticBlacklists(before))
+        ? this.live.members.blacklists(world)
+        : {},
     ]);
     return { ...world, switches, ...blacklists };
   }
@@ -166,13 +169,13 @@ export class ClusterMachines implements FleetOperations {
 
   async run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
     if (operation.kind === 'sql') return this.#apply(operation.statement, told);
-    if (operation.kind === 'tryVolume') return this.live.checkVolume(this.connections.wayTo(operation.host));
+    if (operation.kind === 'tryVolume') return this.live.probes.checkVolume(this.connections.wayTo(operation.host));
     return this.#sessions.run(operation, then, told);
   }
 
   async #apply(statement: SqlStatement, told?: (progress: string) => void): Promise<void> {
     try {
-      await this.live.apply(statement, { told, signal: this.#signal });
+      await this.live.statements.apply(statement, { told, signal: this.#signal });
       if (statement.kind === 'setSettings') this.#given.push(statement);
     } catch (error) {
       // If StarRocks refuses to change a setting at runtime, record that on the machine, so that later runs do not

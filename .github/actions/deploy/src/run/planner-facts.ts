@@ -31,7 +31,7 @@ export async function gatherFactsForPlanner(
     findHostsAwaitingRemoval(generated, cluster, seen),
     findRemovedHostsRunningAgain(options, seen),
     findRemovedLocationLabels(generated, cluster, seen),
-    findDowngradeBlockers(generated, cluster, seen, names => machines.live.beSettings(names)),
+    findDowngradeBlockers(generated, cluster, seen, names => machines.live.settings.beSettings(names)),
     singleReplicas(cluster, machines, seen),
     lowReplicas(options, machines, seen),
   ]);
@@ -63,7 +63,9 @@ async function singleReplicas(
     ({ service, machine }) => pendingDataMoves(service, machine).length > 0,
   );
   const thin =
-    moves && !desired.allow_outage && hasLeader(seen) ? await machines.live.lowReplicasByDefinition(seen) : null;
+    moves && !desired.allow_outage && hasLeader(seen)
+      ? await machines.live.replicas.lowReplicasByDefinition(seen)
+      : null;
   return thin?.known === true ? { single_replica_tables: thin.value.one_replica } : {};
 }
 
@@ -80,7 +82,7 @@ async function lowReplicas(
     low_replica_tables:
       rows === null
         ? unknownWithReason('no leader answered when the run began')
-        : await machines.live.lowReplicasByPartition(rows),
+        : await machines.live.replicas.lowReplicasByPartition(rows),
   };
 }
 
@@ -115,7 +117,10 @@ export async function addSettingDriftToState(
 ): Promise<World> {
   if (!hasLeader(world)) return world;
   const texts = desiredAndDeployedFileReaders(desired, world);
-  const running = await machines.live.runningSettings(world, declaredBeSettingNames(desired.cluster, world, texts));
+  const running = await machines.live.settings.runningSettings(
+    world,
+    declaredBeSettingNames(desired.cluster, world, texts),
+  );
   return { ...world, setting_drift: findSettingDrift(desired.cluster, world, texts, running) };
 }
 

@@ -99,7 +99,8 @@ async function carryOut(run: Run): Promise<void> {
   } else {
     updateRunState(state, { problems: otherClusterProblems(desired.cluster, world) });
     if (!isLocked(world)) updateRunState(state, planUndeployedChanges(desired.cluster, world, request, state.problems));
-    if (hasLeader(world)) updateRunState(state, { thin_tables: await machines.live.lowReplicasByDefinition(world) });
+    if (hasLeader(world))
+      updateRunState(state, { thin_tables: await machines.live.replicas.lowReplicasByDefinition(world) });
   }
   const found = verified(options, state);
   if (VERB_DESCRIPTIONS[mode].kind === 'change') return updateRunState(state, { findings: found });

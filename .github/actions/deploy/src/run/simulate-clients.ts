@@ -66,7 +66,7 @@ export function startSimulatedClients(
     query_port: cluster.fe_ports.query_port,
     ...sqlAccountOf(cluster, options.password),
   };
-  const probes = new ClientProbes({ ...access, leader, proxies: machines.live.proxies(world.hosts) });
+  const probes = new ClientProbes({ ...access, leader, proxies: machines.live.probes.proxies(world.hosts) });
   clients.probes = probes;
   let isBegun = false;
   const before = async (steps: readonly Step[]): Promise<boolean> => {

@@ -1,0 +1,77 @@
+import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { allBackends, readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { deployMarkerOfOtherCluster } from '../../../planner/world/unmatched-members.ts';
+import {
+  isNodeResponding,
+  type KnownOrUnknown,
+  knownValue,
+  nodeKey,
+  unknownWithReason,
+  type World,
+} from '../../../planner/world/world.ts';
+import type { SqlConnection } from '../client.ts';
+import { type FeQueryOptions, type MachineRoute, queryFeOrFailureReason } from '../cluster-state.ts';
+import { FeChoice } from '../fe-choice.ts';
+import { ANSWERED_BY_LEADER } from '../session-variables.ts';
+
+/** How a run reaches the nodes of the cluster. */
+export interface ClusterRoutes {
+  /** Returns the route through this machine; undefined if the machine was not reached. */
+  ask(address: string): MachineRoute | undefined;
+  /** Returns the addresses of those names that this machine can resolve; undefined if it was not reached. */
+  lookUp(names: readonly string[], on: string): Promise<ReadonlyMap<string, string> | undefined>;
+}
+
+type AccessOptions = FeQueryOptions & { readonly http_port: number };
+
+/** The ways to a cluster's nodes, and the rules about which node may be asked. All parts of `LiveCluster` share it. */
+export class ClusterAccess {
+  readonly desired: ClusterJson;
+  readonly routes: ClusterRoutes;
+  readonly options: AccessOptions;
+  readonly frontends: () => MachineRoute[];
+
+  /** @param frontends returns the FEs whose machines were reached */
+  constructor(desired: ClusterJson, routes: ClusterRoutes, options: AccessOptions, frontends: () => MachineRoute[]) {
+    this.desired = desired;
+    this.routes = routes;
+    this.options = options;
+    this.frontends = frontends;
+  }
+
+  /**
+   * Whether it is safe to query this service. False if the machine has no such container, because another program on
+   * that port may never answer. Also false on a machine of another cluster, whose nodes would describe that cluster and
+   * receive our password.
+   */
+  mayAnswer(machines: World['hosts'], address: string, service: ServiceName): boolean {
+    const machine = machines[address];
+    if (machine?.known !== true) return true;
+    if (deployMarkerOfOtherCluster(machine.value, this.desired) !== null) return false;
+    return [...machine.value.containers, ...machine.value.by_hand].some(container => container.service === service);
+  }
+
+  /** Runs `work` on the leader. If the leader's machine was not reached, another FE forwards the statements. */
+  async askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
+    // An FE that is no longer declared may still lead.
+    const leading = this.routes.ask(leader ?? '') ?? [];
+    const [ask] = new FeChoice(() => this.frontends().concat(leading), leader).inOrder();
+    if (ask === undefined) return unknownWithReason('no FE was reached');
+    return queryFeOrFailureReason(ask, { ...this.options, session: ANSWERED_BY_LEADER }, work);
+  }
+
+  /**
+   * Returns a route to an FE for a query that runs on the BEs; unknown while a BE does not respond. Such a query would
+   * hang, and an FE whose client gives up on it was seen to accept no other client for 40 s.
+   */
+  wayToBackends(world: World): KnownOrUnknown<MachineRoute> {
+    const silent = allBackends(readOnlyView(this.desired, world)).find(
+      ({ host, row, answers }) => !host.maintenance && row?.alive === true && answers === null,
+    );
+    if (silent !== undefined) return unknownWithReason(`${silent.key} does not answer`);
+    const ask = this.frontends().find(({ address }) =>
+      isNodeResponding(world.answers, nodeKey(address, 'starrocks-fe')),
+    );
+    return ask === undefined ? unknownWithReason('no FE answers') : knownValue(ask);
+  }
+}

@@ -1,0 +1,87 @@
+import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
+import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
+import { variablesToRead } from '../../../planner/world/by-sql/reconcilers.ts';
+import { allFrontends, readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { runsReleaseAtLeast } from '../../../planner/world/operation.ts';
+import { withBackendAddressesFromConfig } from '../../../planner/world/unmatched-members.ts';
+import { type ClusterStatusRows, knownValue, unknownWithReason, type World } from '../../../planner/world/world.ts';
+import { type BlacklistKind, observeBlacklist } from '../blacklist.ts';
+import { type MachineRoute, observeCluster } from '../cluster-state.ts';
+import { FeChoice } from '../fe-choice.ts';
+import { observeRunningJobs, type RunningJobs } from '../running-jobs.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+
+/** Reads the FEs' view of the cluster: its members, the blacklists, and the jobs that run. */
+export class LiveMembers {
+  readonly #access: ClusterAccess;
+  /** Every FE that has led during this run. */
+  readonly #led = new Set<string>();
+  /** The address of each host name under which a node is registered; null for a name that could not be resolved. */
+  readonly #names = new Map<string, string | null>();
+
+  constructor(access: ClusterAccess) {
+    this.#access = access;
+  }
+
+  /** Reads the cluster's members as the leader lists them. Begins with the FE that answered last time. */
+  async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_variables'>): Promise<World['cluster']> {
+    const last = before.cluster.known ? before.cluster.value.asked : null;
+    const mayAnswer = ({ address }: MachineRoute) => this.#access.mayAnswer(before.hosts, address, 'starrocks-fe');
+    const asks = new FeChoice(() => this.#access.frontends().filter(mayAnswer), last).inOrder();
+    const rows = await observeCluster(asks, {
+      ...this.#access.options,
+      variables: variablesToRead(this.#access.desired, before),
+    });
+    if (!rows.known || rows.value.leader === null) return rows;
+    this.#led.add(rows.value.leader);
+    const all = { ...rows.value, led: [...this.#led], ...(await this.#namesIn(rows.value)) };
+    return knownValue(withBackendAddressesFromConfig(all, this.#access.desired.hosts));
+  }
+
+  /**
+   * Resolves host names if a node is registered under an address that cluster.yaml does not have, to tell whether both
+   * mean the same machine. The look-up runs on the machine of the FE that answered.
+   */
+  async #namesIn({ asked, frontends, backends }: ClusterStatusRows): Promise<Pick<ClusterStatusRows, 'names'>> {
+    const declared = new Set(this.#access.desired.hosts.map(({ address }) => address));
+    const others = [...frontends, ...backends].map(row => row.host).filter(host => !declared.has(host));
+    const names = new Set(others.length === 0 ? [] : [...others, ...declared].filter(isHostNameRatherThanIp));
+    const fresh = [...names].filter(name => !this.#names.has(name));
+    const found = fresh.length === 0 ? undefined : await this.#access.routes.lookUp(fresh, asked);
+    if (found !== undefined) for (const name of fresh) this.#names.set(name, found.get(name) ?? null);
+    const resolved = [...names].flatMap(name => {
+      const address = this.#names.get(name) ?? null;
+      return address === null ? [] : [[name, address] as const];
+    });
+    return names.size === 0 ? {} : { names: Object.fromEntries(resolved) };
+  }
+
+  /** Reads the blacklist of every FE that answers. */
+  async blacklists(world: World): Promise<Pick<World, 'blacklists' | 'blacklist_denied'>> {
+    const v = readOnlyView(this.#access.desired, world);
+    const computes = v.rows?.backends.some(row => row.computes === true) === true;
+    const answering = allFrontends(v).filter(node => node.answers === true);
+    const lists = await Promise.all(
+      answering.map(async node => {
+        const { address } = node.host;
+        const ask = this.#access.routes.ask(address);
+        const kinds: BlacklistKind[] =
+          computes && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist) ? ['be', 'cn'] : ['be'];
+        return [
+          address,
+          ask === undefined
+            ? unknownWithReason('not reached')
+            : await observeBlacklist(ask, kinds, this.#access.options),
+        ] as const;
+      }),
+    );
+    const read = lists.flatMap(([address, list]) => (list === 'denied' ? [] : [[address, list] as const]));
+    return { blacklists: Object.fromEntries(read), ...(read.length < lists.length && { blacklist_denied: true }) };
+  }
+
+  /** Counts the jobs of StarRocks that run now; none if the leader does not answer. */
+  async runningJobs(leader: string): Promise<RunningJobs> {
+    const ask = this.#access.routes.ask(leader);
+    return ask === undefined ? new Map() : observeRunningJobs(ask, this.#access.options);
+  }
+}

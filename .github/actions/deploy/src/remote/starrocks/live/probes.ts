@@ -1,0 +1,121 @@
+import type { BeService, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { Semaphore } from '../../../base/async-limits.ts';
+import { servicePlacementsOf } from '../../../planner/world/placement.ts';
+import { isVirtualIpHeldByCluster, virtualIpOf } from '../../../planner/world/virtual-ip.ts';
+import {
+  isBackendAt,
+  type KnownOrUnknown,
+  knownValue,
+  nodeKey,
+  reachedMachines,
+  type World,
+} from '../../../planner/world/world.ts';
+import { isPortClosed } from '../../ssh/tcp.ts';
+import { type MachineRoute, probeNode } from '../cluster-state.ts';
+import type { FeConnectionSettings } from '../login.ts';
+import { connectToFirstReachable } from '../retry.ts';
+import { checkStorage } from '../storage-check.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+
+/** An address at which new clients connect. */
+export type ClientEndpoint = Pick<FeConnectionSettings, 'connect'>;
+
+/** Number of nodes that are asked at the same time. */
+const PARALLEL_PROBES = 64;
+
+/** Checks whether nodes, proxies and the object storage answer. */
+export class LiveProbes {
+  readonly #access: ClusterAccess;
+
+  constructor(access: ClusterAccess) {
+    this.#access = access;
+  }
+
+  /**
+   * Returns where clients connect: the virtual address once a machine holds it, or else each proxy that was reached.
+   */
+  proxies(machines: World['hosts']): ClientEndpoint[] {
+    const proxies = servicePlacementsOf(this.#access.desired.hosts).tools.flatMap(
+      ({ host, service: { kind, port } }) => {
+        const ask = kind === 'haproxy' ? this.#access.routes.ask(host.address) : undefined;
+        return ask === undefined ? [] : { ask, port };
+      },
+    );
+    const moving = virtualIpOf(this.#access.desired.hosts);
+    if (
+      moving === null ||
+      ![...reachedMachines(machines).values()].some(one => isVirtualIpHeldByCluster(moving.address, one))
+    )
+      return proxies.map(({ ask, port }) => ({ connect: () => ask.forward(ask.address, port) }));
+    // Stop at a closed port, as a real client would. Tunnel through another machine only if the SSH route itself fails,
+    // which a reboot can cause.
+    const connect = () =>
+      connectToFirstReachable(proxies, ({ ask }) => ask.forward(moving.address, moving.port), isPortClosed);
+    return proxies.length === 0 ? [] : [{ connect }];
+  }
+
+  /** Asks each node on these machines whether it answers. */
+  async probeNodes(
+    hosts: readonly CompiledHost[],
+    machines: World['hosts'],
+    cluster: World['cluster'],
+  ): Promise<World['answers']> {
+    const gate = new Semaphore(PARALLEL_PROBES);
+    const found = hosts.flatMap(host => {
+      const ask = this.#access.routes.ask(host.address);
+      if (ask === undefined) return [];
+      const nodes = [
+        ...(host.fe === null ? [] : [{ name: host.fe.name, kind: 'fe' as const, port: host.fe.ports.query_port }]),
+        ...host.be.map(be => ({ name: be.name, kind: 'be' as const, port: httpPort(host, be, cluster) })),
+        ...(host.tools ?? []).filter(({ kind }) => kind !== 'keepalived'),
+      ];
+      return nodes.map(async ({ name, kind, port }) => {
+        const isThere = this.#access.mayAnswer(machines, host.address, name);
+        const answer = isThere
+          ? await gate.run(() => probeNode(kind, ask, port, this.#access.options))
+          : knownValue(false);
+        return [nodeKey(host.address, name), answer] as const;
+      });
+    });
+    return Object.fromEntries(await Promise.all(found));
+  }
+
+  /**
+   * Checks for each keepalived on these machines that it can take the virtual IP address, and that its machine reaches
+   * the cluster at that address. The second check fails in networks that do not let an address move between machines.
+   * @param machines the current state of the machines
+   */
+  async probeKeepalived(hosts: readonly CompiledHost[], machines: World['hosts']): Promise<World['answers']> {
+    const found = servicePlacementsOf(hosts).tools.flatMap(
+      ({ host, service: { moving_address: address, port }, key }) => {
+        const [ask, machine] = [this.#access.routes.ask(host.address), machines[host.address]];
+        if (address === undefined || ask === undefined || machine?.known !== true) return [];
+        const answer = async (): Promise<KnownOrUnknown<boolean>> =>
+          isVirtualIpHeldByCluster(address, machine.value)
+            ? probeNode('haproxy', { ...ask, address }, port, this.#access.options)
+            : knownValue(false);
+        return answer().then(value => [key, value] as const);
+      },
+    );
+    return Object.fromEntries(await Promise.all(found));
+  }
+
+  /**
+   * Checks from this machine whether StarRocks can keep its data on the object storage. @throws DeployError E_STORAGE
+   */
+  async checkVolume(ask: MachineRoute): Promise<void> {
+    const { volume, timeoutMs } = this.#access.options;
+    if (volume !== undefined) await checkStorage(ask, volume, { key: 'shared_data', timeoutMs });
+  }
+}
+
+/** Returns whether a BE of this machine listens at another port than was known before. */
+export const hasBePortChanged = (host: CompiledHost, before: World['cluster'], now: World['cluster']): boolean =>
+  host.be.some(be => httpPort(host, be, before) !== httpPort(host, be, now));
+
+/** Returns the HTTP port that the leader knows, because cluster.yaml may already declare another one. */
+function httpPort({ address }: CompiledHost, be: BeService, cluster: World['cluster']): number {
+  const port = be.ports.heartbeat_service_port;
+  const row = cluster.known ? cluster.value.backends.find(one => isBackendAt(one, { host: address, port })) : undefined;
+  return row !== undefined && row.http_port > 0 ? row.http_port : be.ports.be_http_port;
+}

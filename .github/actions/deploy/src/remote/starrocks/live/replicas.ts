@@ -1,0 +1,89 @@
+import type { UnhealthyTablet } from '../../../planner/world/unhealthy-tablets.ts';
+import {
+  type ClusterStatusRows,
+  findReachedMachine,
+  isBackendAt,
+  type KnownOrUnknown,
+  knownValue,
+  type TableWithTooManyReplicas,
+  unknownWithReason,
+  type World,
+} from '../../../planner/world/world.ts';
+import type { LowReplicaTables } from '../survey-types.ts';
+import {
+  countTabletsAtRiskByBe,
+  findTablesDefinedWithFewReplicas,
+  findTablesWithLowReplicaPartitions,
+  findTablesWithTooManyReplicas,
+  readTabletCloneError,
+  readUnhealthyTablets,
+} from '../table-replicas.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+
+/** Reads how many replicas tables have, and the health of their tablets. */
+export class LiveReplicas {
+  readonly #access: ClusterAccess;
+  /**
+   * The cached list of tables that have more replicas than there will be BEs after this deploy; null until it is read.
+   */
+  #wide: readonly TableWithTooManyReplicas[] | null = null;
+
+  constructor(access: ClusterAccess) {
+    this.#access = access;
+  }
+
+  /**
+   * Adds facts about table replicas to the cluster's state. They need one statement for every table, so they are read
+   * only while a BE has lost some of its data, and once if a BE is to be removed.
+   */
+  async withTableFacts(cluster: World['cluster'], machines: World['hosts']): Promise<World['cluster']> {
+    if (!cluster.known) return cluster;
+    const { backends, leader, asked } = cluster.value;
+    const asks = this.#access.frontends();
+    const ask = asks.find(({ address }) => address === leader) ?? asks.find(({ address }) => address === asked);
+    if (ask === undefined) return cluster;
+    const declared = this.#access.desired.hosts.flatMap(({ address: host, be }) =>
+      be.map(({ name, index, ports }) => ({ host, name, index, port: ports.heartbeat_service_port })),
+    );
+    const lacking = declared.flatMap(be => {
+      const isLost = findReachedMachine(machines, be.host)?.be[be.name]?.lost !== undefined;
+      return isLost ? backends.filter(row => isBackendAt(row, be)).map(({ id }) => id) : [];
+    });
+    const scarce = lacking.length > 0 && {
+      scarce_without: await countTabletsAtRiskByBe(ask, lacking, this.#access.options),
+    };
+    const stay = declared.filter(({ index }) => index !== 'cn');
+    const leaves = backends.some(
+      row => row.computes !== true && !row.system_decommissioned && !stay.some(be => isBackendAt(row, be)),
+    );
+    if (leaves) this.#wide ??= await findTablesWithTooManyReplicas(ask, stay.length, this.#access.options);
+    const wide = leaves && this.#wide !== null && { wide_tables: this.#wide };
+    const drains = backends.some(row => row.system_decommissioned && row.tablet_num > 0);
+    const clone_error = drains ? await this.cloneError(ask.address) : null;
+    return knownValue({ ...cluster.value, ...scarce, ...wide, ...(clone_error !== null && { clone_error }) });
+  }
+
+  /** Finds the tables with one or two replicas. Works even if the user has no rights on those tables. */
+  async lowReplicasByPartition({ asked }: ClusterStatusRows): Promise<KnownOrUnknown<readonly string[]>> {
+    const ask = this.#access.routes.ask(asked);
+    return ask === undefined
+      ? unknownWithReason('no FE answers')
+      : findTablesWithLowReplicaPartitions(ask, this.#access.options);
+  }
+
+  /** Finds tables that have one or two replicas. */
+  async lowReplicasByDefinition(world: World): Promise<KnownOrUnknown<LowReplicaTables>> {
+    const way = this.#access.wayToBackends(world);
+    return way.known ? findTablesDefinedWithFewReplicas(way.value, this.#access.options) : way;
+  }
+
+  unhealthyTablets(leader: string): Promise<KnownOrUnknown<readonly UnhealthyTablet[]>> {
+    return this.#access.askLeader(leader, readUnhealthyTablets);
+  }
+
+  /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
+  async cloneError(leader: string): Promise<string | null> {
+    const found = await this.#access.askLeader(leader, readTabletCloneError);
+    return found.known ? found.value : null;
+  }
+}

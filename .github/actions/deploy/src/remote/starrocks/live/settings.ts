@@ -1,0 +1,85 @@
+import { readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/placement.ts';
+import type { RunningSettings } from '../../../planner/world/setting-drift.ts';
+import { knownValue, unknownWithReason, type World } from '../../../planner/world/world.ts';
+import { queryFeOrFailureReason, queryFeOrNull } from '../cluster-state.ts';
+import {
+  observeBeSettings,
+  readMutableBeSettings,
+  readMutableFeSettings,
+  readUpgradeSettings,
+} from '../read-settings.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+
+/** Reads the settings with which the nodes run. */
+export class LiveSettings {
+  readonly #access: ClusterAccess;
+
+  constructor(access: ClusterAccess) {
+    this.#access = access;
+  }
+
+  /**
+   * Reads from each FE that answers the settings that an upgrade changes temporarily, such as tablet balancing. Reads
+   * nothing unless a node runs another image than the declared one, or a version change is unfinished.
+   */
+  async switches(machines: World['hosts']): Promise<World['switches']> {
+    const changing = this.#access.desired.hosts.some(host => {
+      const answer = machines[host.address];
+      if (answer?.known !== true) return false;
+      const { containers, fe } = answer.value;
+      const images = new Map<string, string>(nodeServicesOf(host).map(service => [service.name, service.image]));
+      const isOther = containers.some(
+        ({ service, image }) => !isProxyOrMonitoringService(service) && images.get(service) !== image,
+      );
+      return fe.state.switches != null || fe.state.reads_newer === true || isOther;
+    });
+    if (!changing) return {};
+    const asks = this.#access
+      .frontends()
+      .filter(({ address }) => this.#access.mayAnswer(machines, address, 'starrocks-fe'));
+    const found = await Promise.all(
+      asks.map(
+        async ask => [ask.address, await queryFeOrNull(ask, this.#access.options, readUpgradeSettings)] as const,
+      ),
+    );
+    return Object.fromEntries(found.flatMap(([address, value]) => (value === null ? [] : [[address, value]])));
+  }
+
+  /**
+   * Reads the settings of the nodes that answer, with one query for each FE and one for all BEs.
+   * @param ofBes names of settings that count even if they have their defaults
+   */
+  async runningSettings(world: World, ofBes: readonly string[]): Promise<RunningSettings> {
+    const v = readOnlyView(this.#access.desired, world);
+    const frontends = v.frontends.flatMap(({ key, host, answers }) => {
+      const ask = answers === true ? this.#access.routes.ask(host.address) : undefined;
+      return ask === undefined
+        ? []
+        : queryFeOrFailureReason(ask, this.#access.options, readMutableFeSettings).then(all => [key, all] as const);
+    });
+    const backends = async () => {
+      const nodes = v.backends.filter(({ row, answers }) => row?.alive === true && answers === true);
+      if (nodes.length === 0) return [];
+      const way = this.#access.wayToBackends(world);
+      const byId = way.known
+        ? await queryFeOrFailureReason(way.value, this.#access.options, sql => readMutableBeSettings(sql, ofBes))
+        : way;
+      return nodes.map(({ key, row }) => {
+        if (!byId.known) return [key, byId] as const;
+        const own = byId.value.get(row?.id ?? '');
+        return [
+          key,
+          own === undefined ? unknownWithReason('be_configs has no rows for them') : knownValue(own),
+        ] as const;
+      });
+    };
+    return Object.fromEntries((await Promise.all([Promise.all(frontends), backends()])).flat());
+  }
+
+  /** Reads these settings of the BEs that run, through the first FE that was reached. */
+  async beSettings(names: readonly string[]): ReturnType<typeof observeBeSettings> {
+    const [ask] = this.#access.frontends();
+    return ask === undefined ? [] : observeBeSettings(ask, names, this.#access.options);
+  }
+}

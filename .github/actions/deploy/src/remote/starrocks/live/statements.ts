@@ -1,0 +1,108 @@
+import { DeployError } from '../../../base/error.ts';
+import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
+import { readOnlyView } from '../../../planner/world/cluster-view.ts';
+import type { BlacklistStatement, SqlStatement } from '../../../planner/world/sql-operations.ts';
+import { statementWithRegisteredAddress } from '../../../planner/world/unmatched-members.ts';
+import { isBackendAt, unknownWithReason, type World } from '../../../planner/world/world.ts';
+import { applyStatement, handLeadershipOver } from '../apply-statement.ts';
+import { changeBlacklist } from '../blacklist.ts';
+import { sqlAccessToFe } from '../cluster-state.ts';
+import { FeChoice } from '../fe-choice.ts';
+import {
+  applyLiveSettings,
+  applySettingsToOneFe,
+  applySettingsWithRollback,
+  type NodeHealth,
+} from '../live-settings.ts';
+import { type ProgressAndAbortOptions, RunningLoadsWaiter, readOpenLoads } from '../running-jobs.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+import type { LiveMembers } from './members.ts';
+import type { LiveProbes } from './probes.ts';
+
+const TRIAL_POLL_MS = 500;
+
+/** Carries out the SQL steps of a plan. */
+export class LiveStatements {
+  readonly #access: ClusterAccess;
+  readonly #members: LiveMembers;
+  readonly #probes: LiveProbes;
+  readonly loadWaits = new RunningLoadsWaiter();
+
+  constructor(access: ClusterAccess, members: LiveMembers, probes: LiveProbes) {
+    this.#access = access;
+    this.#members = members;
+    this.#probes = probes;
+  }
+
+  /** Carries out one planned SQL step on the cluster. @throws DeployError E_NO_FE, or the error of the statement */
+  async apply(statement: SqlStatement, watcher?: ProgressAndAbortOptions): Promise<void> {
+    const rows = await this.#members.readRows({ hosts: {}, cluster: unknownWithReason('') });
+    const leader = rows.known ? (rows.value.leader ?? rows.value.asked) : null;
+    if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
+    if (statement.kind === 'awaitLoads') {
+      const read = async (databases: readonly string[] | null) => {
+        const found = await this.#access.askLeader(leader, sql => readOpenLoads(sql, databases));
+        return found.known ? found.value : null;
+      };
+      return this.loadWaits.wait(read, watcher);
+    }
+    // Send FE settings to that FE itself and not to the leader, because each FE shows only its own settings.
+    const isOfFe = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';
+    const asked = isOfFe ? statement.node.host : leader;
+    const [ask, ...others] = new FeChoice(() => this.#access.frontends(), asked).inOrder();
+    if (ask === undefined || (isOfFe && ask.address !== asked)) throw noFeError();
+    const sql = sqlAccessToFe(ask, this.#access.options);
+    const told = <S extends SqlStatement>(one: S): S =>
+      rows.known ? statementWithRegisteredAddress(one, rows.value) : one;
+    if (statement.kind === 'transferLeader') await handLeadershipOver(sql, told(statement));
+    else if (statement.kind !== 'setSettings') await applyStatement(sql, told(statement));
+    else if (statement.trial !== true) await applyLiveSettings(sql, told(statement));
+    else {
+      const { fe_ready, be_ready } = this.#access.desired.timeouts;
+      await applySettingsWithRollback(told(statement), {
+        access: isOfFe ? { ...sql, setAlone: values => applySettingsToOneFe(ask, values, this.#access.options) } : sql,
+        otherFes: isOfFe ? others.map(one => sqlAccessToFe(one, this.#access.options)) : [],
+        look: () => this.#healthOf(statement, rows),
+        patience: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
+        progress: watcher?.told,
+      });
+    }
+  }
+
+  /** Returns the health of the node whose settings are being changed: whether it responds, and its row in SHOW. */
+  async #healthOf({ node, service }: SetSettingsStatement, before: World['cluster']): Promise<NodeHealth> {
+    const hosts = this.#access.desired.hosts.filter(({ address }) => address === node.host);
+    const [cluster, answers] = await Promise.all([
+      this.#members.readRows({ hosts: {}, cluster: before }),
+      this.#probes.probeNodes(hosts, {}, before),
+    ]);
+    const v = readOnlyView(
+      { ...this.#access.desired, hosts },
+      { hosts: {}, cluster, answers, leaving: [], switches: {} },
+    );
+    return [...v.frontends, ...v.backends].find(one => one.service.name === service) ?? { row: null, answers: null };
+  }
+
+  async #changeBlacklists({ kind, frontends, ...node }: BlacklistStatement, rows: World['cluster']): Promise<void> {
+    if (!rows.known) throw noFeError();
+    const row = rows.value.backends.find(one => isBackendAt(one, node));
+    // A BE that is no longer registered needs no change: FEs drop it from their blacklists themselves.
+    if (row === undefined) return;
+    const changes = frontends.map(address => {
+      const ask = this.#access.routes.ask(address);
+      if (ask === undefined) return Promise.reject(noFeError());
+      return changeBlacklist(ask, row, kind === 'addToBlacklist' ? 'add' : 'remove', this.#access.options);
+    });
+    // Wait for all FEs before throwing the first failure, so that no FE adds a blacklist entry after this step has
+    // ended.
+    await Promise.allSettled(changes);
+    await Promise.all(changes);
+  }
+}
+
+const noFeError = (): DeployError =>
+  new DeployError({
+    code: 'E_NO_FE',
+    message: 'No FE can be reached to run a SQL statement.',
+    hint: 'Start an FE first.',
+  });
