@@ -118,10 +118,7 @@ export class BucketClient {
     }
   }
 
-  /**
-   * Returns the names of the folders that start with the prefix `begin`, without that prefix. This is cheaper than
-   * listing every object in them.
-   */
+  /** Returns the names of the folders that start with `begin`, without that prefix. It lists little of each. */
   async folders(begin: string): Promise<string[]> {
     const prefix = `${this.#base}${begin}`;
     const found = new Set<string>();
@@ -129,7 +126,15 @@ export class BucketClient {
       for (const [, name = ''] of page.matchAll(/<CommonPrefixes>\s*<Prefix>([^<]*)\/</g))
         found.add(unescapeXml(name).slice(prefix.length));
     }
-    return [...found];
+    // MinIO also lists a folder of a versioned bucket whose objects are all deleted.
+    const filled: string[] = [];
+    for (const name of found) if (await this.#hasObject(`${begin}${name}/`)) filled.push(name);
+    return filled;
+  }
+
+  async #hasObject(folder: string): Promise<boolean> {
+    for await (const page of this.objects(folder)) if (page.length > 0) return true;
+    return false;
   }
 
   async *#pages(asked: Readonly<Record<string, string>>): AsyncGenerator<string> {
