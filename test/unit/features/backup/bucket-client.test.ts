@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { BucketClient } from '#deploy/features/backup/bucket/bucket-client.ts';
+import { uploadByFrontend } from '#deploy/features/backup/starrocks/backup-repository.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
 import { checkStorage } from '#deploy/remote/starrocks/storage-check.ts';
 import type { VolumeSettings } from '#deploy/remote/starrocks/storage-volume.ts';
@@ -101,18 +102,68 @@ const refusal = (status: number, code: string, message: string, more = '') => ({
   body: `<Error><Code>${code}</Code><Message>${message}</Message>${more}</Error>`,
 });
 
-it('a bucket with Object Lock takes the uploads, because each has its digest', async () => {
-  // AWS demands the digest. MinIO only checks it, as this server does.
-  const demand =
+describe('a bucket with Object Lock', () => {
+  // AWS demands the digest. MinIO only checks one that is sent.
+  const DEMAND =
     'Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests with Object Lock parameters';
-  s3.fault = (method, _url, headers) =>
-    /^(PUT|POST)$/.test(method) && !headers['content-md5'] ? refusal(400, 'InvalidRequest', demand) : undefined;
-  const client = clientOf(settingsOf('locked'));
-  await tried(settingsOf('locked'));
-  await client.write('text', 'größer');
-  await client.write('bytes', Buffer.from([0, 255]));
-  await client.delete(['text']);
-  expect(await namesIn(client)).toEqual(['bytes']);
+  beforeEach(() => {
+    s3.fault = (method, _url, headers) =>
+      /^(PUT|POST)$/.test(method) && !headers['content-md5'] ? refusal(400, 'InvalidRequest', DEMAND) : undefined;
+  });
+
+  it('takes our uploads, because each has its digest', async () => {
+    const client = clientOf(settingsOf('locked'));
+    await tried(settingsOf('locked'));
+    await client.write('text', 'größer');
+    await client.write('bytes', Buffer.from([0, 255]));
+    await client.delete(['text']);
+    expect(await namesIn(client)).toEqual(['bytes']);
+  });
+
+  /** Tries the bucket with an FE. As a real one, it reports no error when the bucket refuses its upload. */
+  async function triedWith(fe: 'with checksums' | 'without checksums', settings: VolumeSettings) {
+    const sent: string[] = [];
+    const query = async (sql: string) => {
+      sent.push(sql.split(' ', 2).join(' '));
+      const [, name, location = ''] = /^CREATE REPOSITORY `(\w+)` .*?LOCATION '(.*?)'/.exec(sql) ?? [];
+      if (name !== undefined && fe === 'with checksums')
+        await clientOf({ ...settings, location }).write(`__starrocks_repository_${name}/__repo_info`, '{}');
+      return [];
+    };
+    await checkStorage(machine, settings, { key: 'backup', timeoutMs: 30_000 }, uploadByFrontend({ query }, settings));
+    return sent;
+  }
+
+  it('is refused before the copy if the FEs send no checksums', async () => {
+    const error = await triedWith('without checksums', settingsOf('default-fe')).catch(thrown => thrown);
+    expect(error.problem).toMatchSnapshot({ code: 'E_STORAGE' });
+  });
+
+  it('is accepted if they do, and the test leaves nothing behind', async () => {
+    const settings = settingsOf('changed-fe');
+    expect(await triedWith('with checksums', settings)).toEqual([
+      'SHOW REPOSITORIES',
+      'CREATE REPOSITORY',
+      'DROP REPOSITORY',
+    ]);
+    expect(await namesIn(clientOf(settings))).toEqual([]);
+  });
+
+  it('that demands no checksums needs no test of the FEs', async () => {
+    s3.fault = () => undefined;
+    expect(await triedWith('without checksums', settingsOf('minio'))).toEqual([]);
+  });
+});
+
+it('a folder of a versioned bucket is gone with its last object', async () => {
+  const client = clientOf(settingsOf('versioned'));
+  for (const name of ['old/a', 'new/a', 'new/b']) await client.write(name, 'text');
+  await client.delete(['old/a']);
+  // MinIO 2025-01-20 still lists the folder, until the delete markers expire.
+  const folders = ['new', 'old'].map(name => `<CommonPrefixes><Prefix>versioned/${name}/</Prefix></CommonPrefixes>`);
+  const body = `<ListBucketResult><IsTruncated>false</IsTruncated>${folders.join('')}</ListBucketResult>`;
+  s3.fault = (_method, url) => (url.includes('delimiter=') ? { status: 200, body } : undefined);
+  expect(await client.folders('')).toEqual(['new']);
 });
 
 describe('a refusal has its own cause', () => {

@@ -22,7 +22,7 @@ import {
   markBackupsOfOtherClusters,
   repositoryName,
 } from './decide/manifest.ts';
-import { recreateRepository, refuseIfReleaseLogsBucketKeys } from './starrocks/backup-repository.ts';
+import { recreateRepository, refuseIfReleaseLogsBucketKeys, uploadByFrontend } from './starrocks/backup-repository.ts';
 import type { JobPollingSettings } from './starrocks/copy-database.ts';
 import type { RestoreContext } from './starrocks/restore-database.ts';
 
@@ -198,11 +198,12 @@ export class BackupOrRestoreRun {
 
   /** Tests that the machine of an FE can write to the bucket. @throws DeployError E_STORAGE if it cannot */
   async tryBucket(): Promise<void> {
-    const { machines, settings } = this.connected;
+    const { machines, settings, sql } = this.connected;
     this.doing('trying the bucket');
     const [ask] = machines.live.frontends();
     const timeoutMs = this.options.desired.cluster.timeouts.query * 1000;
-    if (ask !== undefined) await checkStorage(ask, settings, { key: 'backup', timeoutMs });
+    if (ask !== undefined)
+      await checkStorage(ask, settings, { key: 'backup', timeoutMs }, uploadByFrontend(sql, settings));
   }
 
   /** Writes `value` as JSON to the object `name` in the bucket. */

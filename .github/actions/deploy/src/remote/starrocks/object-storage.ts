@@ -29,10 +29,12 @@ export interface StorageResponse extends StorageAnswer {
   readonly bytes: Buffer;
 }
 
-interface StorageRequest {
+export interface StorageRequest {
   readonly method: string;
   readonly url: URL;
   readonly body?: string | Buffer;
+  /** Sends an upload as an FE does by default. */
+  readonly withoutChecksum?: true;
   /** The keys that sign the request; null to send it unsigned. */
   readonly keys: StorageKeys | null;
   /** For which service of AWS the signature is; `s3` by default. */
@@ -153,7 +155,7 @@ function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageRe
   const { host, hostname } = url;
   const path = `${url.pathname}${url.search}`;
   // S3 demands the digest for the deletion of many objects, and for every upload into a bucket with Object Lock.
-  const hasDigest = service === 's3' && ['PUT', 'POST'].includes(method);
+  const hasDigest = service === 's3' && ['PUT', 'POST'].includes(method) && request.withoutChecksum === undefined;
   const digest = hasDigest && { 'Content-MD5': createHash('md5').update(body).digest('base64') };
   const unsigned = { service, method, host, path, body, headers: { ...digest } };
   const { headers } = keys === null ? unsigned : aws4.sign({ ...unsigned, region: keys.region }, keys);

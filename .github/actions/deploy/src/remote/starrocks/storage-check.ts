@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { BucketKey } from '#compiler/contract/s3-endpoint.ts';
 import { DeployError } from '../../base/error.ts';
 import type { MachineRoute } from './cluster-state.ts';
 import {
@@ -10,7 +11,7 @@ import {
   parseS3Location,
   SHORT_RETRY_PAUSES_MS,
   type StorageOptions,
-  type StorageResponse,
+  type StorageRequest,
   type StorageService,
   withStorageService,
 } from './object-storage.ts';
@@ -24,60 +25,115 @@ import {
 import type { VolumeSettings } from './storage-volume.ts';
 
 /**
+ * Makes the leader upload a small object into the empty folder `location`, and returns the object's name there.
+ * @param isByPath the bucket answers at a path-style address
+ */
+export type FrontendUpload = (location: string, isByPath: boolean) => Promise<string>;
+
+/**
  * Checks from one of the cluster's machines that the configured object storage is usable, because StarRocks itself
  * accepts a location that does not exist. With S3 keys, it writes, reads and deletes a small object. Without them, it
  * only checks that the service is reachable and, for S3, that the bucket exists.
- * @throws DeployError E_STORAGE
+ * @param upload is tried if the bucket refuses uploads without a checksum. By default an FE sends none, and it ignores
+ * the refusal (HdfsUtil.HdfsWriter.close), so a backup would fail only after its whole copy, and name no cause.
+ * @throws DeployError E_STORAGE, or what `upload` throws
  */
 export async function checkStorage(
   ask: MachineRoute,
   settings: VolumeSettings,
   options: StorageOptions,
+  upload?: FrontendUpload,
 ): Promise<void> {
-  await withStorageService<unknown>(ask, settings, options, service =>
-    settings.location.startsWith('s3://') ? checkBucket(service, settings, options) : service.open(),
-  );
+  const { location } = settings;
+  const use = <T>(work: (service: StorageService) => Promise<T>) => withStorageService(ask, settings, options, work);
+  if (!location.startsWith('s3://')) return void (await use(service => service.open()));
+  const name = `.starrocks-ha-${randomBytes(6).toString('hex')}`;
+  const probe = await use(service => checkBucket(service, settings, options.key, name));
+  if (upload === undefined || probe?.demandsChecksums !== true) return;
+  const { url, keys, isByPath } = probe;
+  const uploaded = new URL(`${url}${objectUrlPath(await upload(location.replace(/\/*$/, `/${name}`), isByPath))}`);
+  const refusal = await use(service => firstRefusal(service, ['GET', 'DELETE'], { url: uploaded, keys }));
+  if (refusal === null) return;
+  if (refusal.status !== 404) throw refusedError(location, refusal, options.key);
+  throw new DeployError({
+    code: 'E_STORAGE',
+    message: `The FEs cannot write to ${location}: it demands a checksum with each upload, as AWS does for Object Lock, and they send none.`,
+    hint: 'Set `fs.s3a.create.checksum.algorithm` to CRC32 in a `core-site.xml` under `fe_files`, and deploy. .github/actions/deploy/docs/backup.md shows how.',
+  });
 }
+
+/** An object, and how to ask for it. */
+type Target = Pick<StorageRequest, 'url' | 'keys' | 'withoutChecksum'>;
 
 interface Refusal extends StorageAnswer {
   readonly method: string;
 }
 
-async function checkBucket(service: StorageService, settings: VolumeSettings, { key }: StorageOptions): Promise<void> {
+/** The object at which the bucket has passed the check. */
+interface Passed extends Target {
+  readonly isByPath: boolean;
+  readonly demandsChecksums: boolean;
+}
+
+/** Tries the object `name` at each address that the bucket may have. @throws DeployError E_STORAGE if none works */
+async function checkBucket(
+  service: StorageService,
+  settings: VolumeSettings,
+  key: BucketKey,
+  name: string,
+): Promise<Passed> {
   const { bucket, folder } = parseS3Location(settings.location);
-  const name = [...(folder === '' ? [] : [folder]), `.starrocks-ha-${randomBytes(6).toString('hex')}`].join('/');
   // Do not assume the IAM role of a storage volume: it is meant for the machines, and this run's keys may not be
   // allowed to.
   const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
   const keys = isOfMachines ? null : await new BucketCredentialsProvider(settings).keys(service);
-  const attempt = async (address: string): Promise<Refusal | null> => {
-    // Without keys no object can be written, but the service still says if the bucket does not exist.
-    if (keys === null) {
-      const answer = await service.send({ method: 'HEAD', url: new URL(`${address}/`), keys });
-      // The answer to HEAD has no body to hold the code.
-      return answer.status === 404 ? { ...answer, method: 'HEAD', body: '<Code>NoSuchBucket</Code>' } : null;
-    }
-    const url = new URL(`${address}${objectUrlPath(name)}`);
-    for (const method of ['PUT', 'GET', 'DELETE']) {
-      const send = () => service.send({ method, url, body: method === 'PUT' ? 'starrocks-ha\n' : '', keys });
-      let answer: StorageResponse = await send();
-      for (const ms of SHORT_RETRY_PAUSES_MS) if (isTransientResponse(answer)) answer = await sleep(ms).then(send);
-      if (answer.status >= 300) return { ...answer, method };
-    }
-    return null;
-  };
   const [byPath = '', byName] = bucketUrls(service.endpoint, bucket);
+  const attempt = async (address: string): Promise<Refusal | Passed> => {
+    const url = new URL(`${address}${objectUrlPath(folder === '' ? name : `${folder}/${name}`)}`);
+    const passed = { url, keys, isByPath: address === byPath, demandsChecksums: false };
+    if (keys === null) return (await missingBucket(service, address)) ?? passed;
+    const refusal = await firstRefusal(service, ROUND_TRIP, { url, keys, withoutChecksum: true });
+    if (refusal === null || !/Content-MD5|checksum/i.test(storageErrorText(refusal))) return refusal ?? passed;
+    return (await firstRefusal(service, ROUND_TRIP, { url, keys })) ?? { ...passed, demandsChecksums: true };
+  };
   const first = await attempt(byPath);
-  if (first === null) return;
+  if (!('status' in first)) return first;
   const second = byName === undefined ? first : await attempt(byName).catch(() => first);
-  if (second === null) return;
-  const refusal = /Domain|Redirect|PathStyle/.test(storageErrorText(first)) ? second : first;
-  throw new DeployError({
+  if (!('status' in second)) return second;
+  const telling = /Domain|Redirect|PathStyle/.test(storageErrorText(first)) ? second : first;
+  throw refusedError(settings.location, telling, key);
+}
+
+const ROUND_TRIP = ['PUT', 'GET', 'DELETE'];
+
+/** Sends one request after another for the object. Returns the first that is refused; null if all succeed. */
+async function firstRefusal(
+  service: StorageService,
+  methods: readonly string[],
+  target: Target,
+): Promise<Refusal | null> {
+  for (const method of methods) {
+    const send = () => service.send({ ...target, method, body: method === 'PUT' ? 'starrocks-ha\n' : '' });
+    let answer = await send();
+    for (const ms of SHORT_RETRY_PAUSES_MS) if (isTransientResponse(answer)) answer = await sleep(ms).then(send);
+    if (answer.status >= 300) return { ...answer, method };
+  }
+  return null;
+}
+
+/** Without keys no object can be written, but the service still says if the bucket does not exist. */
+async function missingBucket(service: StorageService, address: string): Promise<Refusal | null> {
+  const answer = await service.send({ method: 'HEAD', url: new URL(`${address}/`), keys: null });
+  // The answer to HEAD has no body to hold the code.
+  return answer.status === 404 ? { ...answer, method: 'HEAD', body: '<Code>NoSuchBucket</Code>' } : null;
+}
+
+const refusedError = (location: string, refusal: Refusal, key: BucketKey): DeployError =>
+  new DeployError({
     code: 'E_STORAGE',
     message:
       storageErrorCode(refusal) === 'NoSuchBucket'
-        ? `The bucket ${bucket} does not exist.`
-        : `The cluster cannot keep data in ${settings.location}: the object storage answers ${refusal.status} (${refusal.method}: ${storageErrorText(refusal)}).`,
+        ? `The bucket ${parseS3Location(location).bucket} does not exist.`
+        : `The cluster cannot keep data in ${location}: the object storage answers ${refusal.status} (${refusal.method}: ${storageErrorText(refusal)}).`,
     hint: storageRefusalHint(refusal, key),
   });
-}

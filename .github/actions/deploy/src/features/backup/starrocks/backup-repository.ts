@@ -10,6 +10,7 @@ import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { usesMachineCredentials } from '../../../remote/starrocks/object-storage.ts';
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import type { FrontendUpload } from '../../../remote/starrocks/storage-check.ts';
 import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
 
 /**
@@ -48,7 +49,7 @@ export const sameFolder = (a: string, b: string): boolean => a.replace(/\/+$/, '
  * @throws DeployError, with the access keys removed from its message
  */
 export async function recreateRepository(
-  sql: ClusterSql,
+  sql: Pick<ClusterSql, 'query'>,
   name: string,
   settings: VolumeSettings,
   isByPath: boolean,
@@ -74,4 +75,14 @@ export async function recreateRepository(
     if (error.fault === 'already-exists') return;
     throw error.without(Object.values(settings.secrets ?? {}));
   }
+}
+
+/** The leader uploads one object when it creates a repository in an empty folder (Repository.initRepository). */
+export function uploadByFrontend(sql: Pick<ClusterSql, 'query'>, settings: VolumeSettings): FrontendUpload {
+  const name = 'starrocks_ha_probe';
+  return async (location, isByPath) => {
+    await recreateRepository(sql, name, { ...settings, location }, isByPath);
+    await sql.query(`DROP REPOSITORY ${sqlName(name)}`);
+    return `__starrocks_repository_${name}/__repo_info`;
+  };
 }
