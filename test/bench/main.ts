@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- NAME …]`: the project's figures, as ratios and counts of one run. Nothing here is asserted.
+ * `npm run bench [-- NAME …]`: the project's figures, as ratios and counts of one run. Only `backup-check` has a limit.
  */
 import { aroundBackup } from './around-backup.ts';
 import { bootstrapLab, firstDeploy } from './bootstrap-lab.ts';

@@ -1,0 +1,48 @@
+/**
+ * `check-backup-task.ts PORT TASK`: one task of the benchmark `backup-check`, in a process of its own so that the peak of
+ * its memory is that of the task. Prints a `TaskResult` as JSON.
+ */
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
+import { checkSnapshotFiles, recordSnapshotFiles } from '#deploy/features/backup/bucket/snapshot-files.ts';
+
+export type Task = keyof typeof tasks;
+
+export interface TaskResult {
+  readonly seconds: number;
+  /** The peak of the process's resident memory. */
+  readonly mib: number;
+}
+
+const [port, task] = process.argv.slice(2);
+const machine = { address: 'here', clock_skew_ms: 0, forward: async () => connect(Number(port), '127.0.0.1') };
+const settings = {
+  location: 's3://backups',
+  properties: { 'aws.s3.endpoint': `http://127.0.0.1:${port}` },
+  secrets: { 'aws.s3.access_key': 'open', 'aws.s3.secret_key': 'sesame' },
+};
+const bucket = new BackupBucket(settings, { machines: () => [machine], cluster: 'bench', timeoutMs: 60_000 });
+const listed = { bucket, backup: '20261224T010000Z', snapshot: 'sales' };
+const FILES = 'files.json';
+
+async function check(tables: readonly string[] | null): Promise<void> {
+  const { losses, unread } = await checkSnapshotFiles(listed, JSON.parse(await bucket.read(FILES)), tables);
+  if (losses.length + unread.length > 0) throw new Error(`The check finds ${JSON.stringify({ losses, unread })}.`);
+}
+
+const tasks = {
+  record: async () => bucket.write(FILES, JSON.stringify(await recordSnapshotFiles(listed, {}))),
+  list: async () => {
+    for await (const _page of bucket.snapshotObjects(listed.snapshot));
+  },
+  check: () => check(null),
+  table: () => check(['t50']),
+};
+
+const start = performance.now();
+await tasks[task as Task]();
+const seconds = (performance.now() - start) / 1000;
+// Not `maxRSS` of getrusage, which begins with the memory of the parent.
+const kib = Number(/^VmHWM:\s*(\d+) kB/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
+process.stdout.write(JSON.stringify({ seconds, mib: Math.ceil(kib / 1024) } satisfies TaskResult));
