@@ -413,7 +413,7 @@ runs:
       do: "Write another value into `cluster.yaml`."
     E_STORAGE:
       means: "A bucket cannot be written or read, or lacks an object."
-      do: "Create the bucket, or correct the keys and the endpoint. Look for lifecycle rules."
+      do: "Follow the hint: it names the endpoint, region, keys or rights. For a lost object, look for lifecycle rules."
     E_VARIABLE:
       means: "StarRocks lacks a variable of `variables`, refuses its value, or shows it in another form. All variables keep their old values."
       do: "Correct the line as the message says."

@@ -96,6 +96,12 @@ describe('the backups of another cluster', () => {
     expect(own()).toEqual(before);
   });
 
+  it('are at AWS if only a region is set, also for a cluster whose own backups are elsewhere', () => {
+    const env = { ...keys(), RESTORE_REGION: 'eu-west-3' };
+    const source = parseExternalBackupSource('s3://backups/shop', options().desired.cluster, env);
+    expect(source?.properties).toEqual({ 'aws.s3.region': 'eu-west-3' });
+  });
+
   it('are named by their folder, at the service of this cluster', () => {
     const { cluster } = options().desired;
     expect(parseExternalBackupSource('20261224T010000Z', cluster, {})).toBeNull();

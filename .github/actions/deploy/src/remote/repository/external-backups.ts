@@ -42,7 +42,7 @@ export function parseExternalBackupSource(
   const { RESTORE_ENDPOINT: endpoint, RESTORE_REGION: region } = env;
   const own = Object.entries(backup?.properties ?? {}).filter(([key]) => LOCATION_PROPERTY.test(key));
   const properties: Record<string, string> = {
-    ...(!endpoint && Object.fromEntries(own)),
+    ...(!endpoint && !region && Object.fromEntries(own)),
     ...(endpoint && { 'aws.s3.endpoint': endpoint }),
     ...(region && { 'aws.s3.region': region }),
   };
