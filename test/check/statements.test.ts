@@ -14,6 +14,8 @@ const UNRECORDED: Readonly<Record<string, string>> = {
   'CREATE STORAGE VOLUME IF NOT EXISTS … …': OBJECT_STORAGE,
   'CREATE STORAGE VOLUME … TYPE = … LOCATIONS = (…) COMMENT … PROPERTIES (…)': OBJECT_STORAGE,
   'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots': OBJECT_STORAGE,
+  'SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema.tasks': 'recorded only with one more column',
+  'SET sql_mode = …, time_zone = …': 'recorded only as two statements',
 };
 
 /** Texts that begin as a statement does, and are parts of messages. */

@@ -27,18 +27,27 @@ export const withViews = (state: ClusterState, database: string, views: readonly
 export const isThere = (state: ClusterState, database: string, name: string): boolean =>
   [...definedTables(state), ...(state.views ?? [])].some(one => one.database === database && one.table === name);
 
+const MATERIALIZED = '\nDISTRIBUTED BY RANDOM\nREFRESH ASYNC\nPROPERTIES (\n"replication_num" = "1"\n)\n';
+
+/** StarRocks writes the columns and the clauses by itself, and keeps the query (AstToStringBuilder.java). */
+const shownText = (text: string, clauses: string): string =>
+  text.startsWith('(`') ? text : `(\`id\`)${clauses}${text.replace(/^.*?\b(?=AS )/s, '')}`;
+
 /** The row of SHOW CREATE TABLE, whose columns depend on what it is. */
 function createRow(state: ClusterState, database: string, name: string): Table {
   const isIt = (one: Pick<View, 'database' | 'table'>): boolean => one.database === database && one.table === name;
   const view = state.views?.find(isIt);
   if (view?.type === 'VIEW') {
     const columns = ['View', 'Create View', 'character_set_client', 'collation_connection'];
-    return { columns, rows: [[name, `CREATE VIEW \`${name}\` ${view.text};`, 'utf8', 'utf8_general_ci']] };
+    return {
+      columns,
+      rows: [[name, `CREATE VIEW \`${name}\` ${shownText(view.text, ' SECURITY NONE ')};`, 'utf8', 'utf8_general_ci']],
+    };
   }
   const found = definedTables(state).find(isIt);
   if (found === undefined) throw analyzing(`Table ${name} is not found`);
   if (found.type === 'MATERIALIZED_VIEW') {
-    const text = `CREATE MATERIALIZED VIEW \`${name}\` ${view?.text ?? 'REFRESH ASYNC AS SELECT * FROM orders'};`;
+    const text = `CREATE MATERIALIZED VIEW \`${name}\` ${shownText(view?.text ?? 'AS SELECT * FROM orders', MATERIALIZED)};`;
     return { columns: ['Materialized View', 'Create Materialized View'], rows: [[name, text]] };
   }
   const properties = { ...state.databases?.[database]?.[name]?.properties, replication_num: found.replicas };
@@ -86,9 +95,6 @@ export const VIEW_RULES: readonly CatalogRule[] = [
   ],
   [`SHOW ROUTINE LOAD FROM ${NAME}`, none('Id Name DbName TableName State Progress')],
   [`SHOW CREATE ROUTINE LOAD ${TABLE}`, () => asks(onSystem(), () => ({ columns: ['Job', 'Create Job'], rows: [] }))],
-  [
-    'SELECT TASK_NAME, SCHEDULE, `DATABASE`, DEFINITION FROM information_schema\\.tasks',
-    none('TASK_NAME SCHEDULE DATABASE DEFINITION'),
-  ],
+  ['SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema\\.tasks', none('TASK_NAME SCHEDULE DATABASE')],
   ['SELECT DATABASE_NAME, PIPE_NAME FROM information_schema\\.pipes', none('DATABASE_NAME PIPE_NAME')],
 ];

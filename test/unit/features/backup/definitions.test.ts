@@ -16,13 +16,9 @@ import {
   recreateRoutineLoadInstructions,
 } from '#deploy/features/backup/definitions/routine-loads.ts';
 import { executeSqlChangesWithRetry, type SqlChange } from '#deploy/features/backup/definitions/sql-changes.ts';
-import {
-  createViewSqlChange,
-  hasHiddenPassword,
-  readPartitionExpiry,
-  showCreateTable,
-} from '#deploy/features/backup/definitions/tables-and-views.ts';
+import { readPartitionExpiry, showCreateTable } from '#deploy/features/backup/definitions/tables-and-views.ts';
 import { readGlobalVariableValues, readNonDefaultVariables } from '#deploy/features/backup/definitions/variables.ts';
+import { createViewSqlChange } from '#deploy/features/backup/definitions/views.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
 
@@ -107,8 +103,8 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
   it('a materialized view, with no more replicas than there are BEs', async () => {
     const name = { database: 'sales', table: 'mv_cust' };
     const view = { ...name, type: 'MATERIALIZED_VIEW', text: await showCreateTable(real(), name) };
-    expect(untried(createViewSqlChange(view, 3).statements)).toEqual([]);
-    expect(createViewSqlChange(view, 1).statements[1]).toContain('"replication_num" = "1"');
+    expect(untried(createViewSqlChange(view, 3, {}).statements)).toEqual([expect.stringMatching(/^SET sql_mode/)]);
+    expect(createViewSqlChange(view, 1, {}).statements[2]).toContain('"replication_num" = "1"');
   });
 });
 
@@ -132,11 +128,16 @@ it('finds each kind of expiry', async () => {
 });
 
 it('names the tasks of people, and an external table whose password StarRocks hides', async () => {
-  expect(await UNRESTORABLE_OBJECT_READERS['scheduled tasks']?.(real())).toEqual([
-    { what: expect.stringMatching(/^the task nightly /), database: 'sales' },
+  const query = (sql: string) => real().query(sql.replace('`DATABASE`', '`DATABASE`, DEFINITION'));
+  expect(await UNRESTORABLE_OBJECT_READERS['scheduled tasks']?.({ query })).toEqual([
+    { what: 'the task nightly (PERIODICAL START(2026-12-26T12:11:10) EVERY(1 DAYS))', database: 'sales' },
   ]);
   const name = { database: 'reports', table: 'my' };
-  expect(hasHiddenPassword({ ...name, type: 'MYSQL', text: await showCreateTable(real(), name) })).toBe(true);
+  const table = { ...name, type: 'MYSQL', text: await showCreateTable(real(), name) };
+  expect(createViewSqlChange(table, 3, {})).toMatchObject({
+    statements: [],
+    leftOut: expect.stringContaining('no password'),
+  });
 });
 
 it('a routine load goes on behind the last offset that it has loaded', () => {

@@ -1,24 +1,14 @@
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { whoAmI } from '../../../stand-in/fe/accounts.ts';
 import { alter } from '../../../stand-in/fe/alter.ts';
-import { addBackend, type ClusterState, foundedBy } from '../../../stand-in/fe/cluster-state.ts';
-import type { Table } from '../../../stand-in/fe/rows.ts';
 import { SqlError } from '../../../stand-in/fe/sql-error.ts';
 import { parseStatement, type Statement } from '../../../stand-in/fe/statement.ts';
 import { viewsOf, withViews } from '../../../stand-in/fe/views.ts';
 import { newIds, restoredTable } from '../../../stand-in/fe/written-tables.ts';
 import type { Answer } from '../../remote/starrocks/fake-fe.ts';
 import { transcript } from '../../remote/starrocks/transcript.ts';
+import { newCluster, rowsOf } from './catalog-session.ts';
 import { fe, starrocks } from './cluster-with-bucket.ts';
-
-function newCluster(): ClusterState {
-  const founded = foundedBy('fe', '10.0.0.1', 9010, 'shared_nothing');
-  const { backends } = [1, 2, 3].reduce((state, at) => addBackend(state, `10.0.0.${at}`, 9050, 'backend'), founded);
-  return { ...founded, backends: backends.map(be => ({ ...be, alive: true })) };
-}
-
-const rowsOf = ({ columns, rows }: Table): SqlRow[] =>
-  rows.map(row => Object.fromEntries(columns.map((column, at) => [column, row[at] ?? ''])));
 
 /** Gives the cluster of a test the catalog of the stand-in: users, rights, views, and the properties of its tables. */
 export class PlayedCatalog {

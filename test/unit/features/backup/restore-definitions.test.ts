@@ -1,20 +1,21 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { parseRestoreScope, type RestorePlan } from '#deploy/features/backup/decide/restore-plan.ts';
+import { readDefinitions } from '#deploy/features/backup/definitions/definitions.ts';
 import {
-  bucketFor,
-  clusterWithBucket,
-  desired,
-  fe,
-  manifests,
-  restored,
-  run,
-  starrocks,
-} from './cluster-with-bucket.ts';
-import { PlayedCatalog } from './played-catalog.ts';
+  type DefinitionsTarget,
+  describeRightsToRestore,
+  parseSavedDefinitions,
+  restoreDefinitions,
+  type SavedDefinitions,
+} from '#deploy/features/backup/definitions/restore-definitions.ts';
+import type { ItemResult } from '#deploy/report/item-result.ts';
+import { CatalogSession } from './catalog-session.ts';
 
-clusterWithBucket();
-let catalog: PlayedCatalog;
+const TABLES = ['sales.orders', 'sales.items', 'hr.people'];
+
+let catalog: CatalogSession;
 beforeEach(() => {
-  catalog = new PlayedCatalog();
+  catalog = new CatalogSession().withTables(...TABLES);
   catalog.sql(
     "ALTER TABLE sales.orders SET ('colocate_with' = 'g1')",
     "ALTER TABLE sales.items SET ('replication_num' = '1')",
@@ -36,162 +37,281 @@ beforeEach(() => {
   );
 });
 
+const grantsOf = (whom: string) =>
+  catalog
+    .sql(`SHOW GRANTS FOR ${whom}`)
+    .map(row => row['Grants'])
+    .toSorted();
+
 const everything = () => ({
-  grants: [catalog.grantsOf('ann'), catalog.grantsOf('ROLE analyst')],
+  grants: [grantsOf('ann'), grantsOf('ROLE analyst')],
   login: catalog.sql('EXECUTE AS ann WITH NO REVERT', 'SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles'),
   shown: [
     ...['sales.orders', 'sales.items', 'sales.by_day', 'reports.top'].map(name => `SHOW CREATE TABLE ${name}`),
     "SHOW PROPERTY FOR 'ann'",
     'SHOW GLOBAL VARIABLES',
   ].map(statement => catalog.sql(statement)),
-  groups: catalog.sql('SHOW VERBOSE RESOURCE GROUPS ALL').filter(row => !row['classifiers']?.includes('unknown')),
+  groups: catalog
+    .sql('SHOW VERBOSE RESOURCE GROUPS ALL')
+    .filter(row => !row['classifiers']?.includes('unknown'))
+    .map(row => JSON.stringify({ ...row, id: '' }).replace(/id=\d+/, '')),
 });
 
-const sent = (begin: RegExp): string[] => fe.statements.filter(sql => begin.test(sql));
+const sent = (begin: RegExp): string[] => catalog.sent.filter(sql => begin.test(sql));
+const backUp = async (): Promise<string> => JSON.stringify(await readDefinitions(catalog));
+
+/** All machines are new, and these tables have come back. */
+function lose(tables = TABLES): void {
+  catalog = new CatalogSession().withTables(...tables);
+}
+
+function targetOf(what: string, more: Partial<DefinitionsTarget> = {}): DefinitionsTarget {
+  return { scope: parseRestoreScope(what), plans: [], failed: [], isResumed: false, backends: 3, ...more };
+}
+
+function restore(saved: string | SavedDefinitions, what = 'all', more: Partial<DefinitionsTarget> = {}) {
+  const parsed = typeof saved === 'string' ? parseSavedDefinitions(2, saved) : saved;
+  return restoreDefinitions(catalog, parsed, targetOf(what, more), () => undefined);
+}
+
+const messagesOf = (results: readonly ItemResult[]): string[] => [
+  ...new Set(results.flatMap(one => ('message' in one && one.message) || [])),
+];
+
+/** Returns the results that make a run exit with 2, each as its kind and its message. */
+const openOf = (results: readonly ItemResult[]): string[] =>
+  results.flatMap(one => (/verified|present/.test(one.kind) ? [] : `${one.kind}: ${messagesOf([one])}`));
 
 describe('what belongs to the data comes back', () => {
   it.each([
-    ['all', () => catalog.lose()],
-    ['sales', () => catalog.sql('DROP DATABASE IF EXISTS `sales`')],
+    ['all', () => lose()],
+    [
+      'sales',
+      () => void (catalog.sql('DROP DATABASE IF EXISTS `sales`') && catalog.withTables('sales.orders', 'sales.items')),
+    ],
     ['reports', () => catalog.sql('DROP DATABASE IF EXISTS `reports`')],
-    ['sales.orders', () => catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE')],
-  ])('with %s', async (what, lose) => {
-    const before = everything();
-    await run();
-    lose();
-    const report = await restored({ what });
-    expect([report.outcome, report.problems, everything()]).toEqual(['changed', [], before]);
+    [
+      'sales.orders',
+      () => void (catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE') && catalog.withTables('sales.orders')),
+    ],
+  ])('with %s', async (what, loseIt) => {
+    const [before, saved] = [everything(), await backUp()];
+    loseIt();
+    expect([openOf(await restore(saved, what)), everything()]).toEqual([[], before]);
+  });
+
+  it('once: a second run finds all present, and changes nothing', async () => {
+    const results = await restore(await backUp());
+    expect([new Set(results.map(({ kind }) => kind)), messagesOf(results)]).toEqual([new Set(['present']), []]);
+    expect(sent(/^(ADD|ALTER|CREATE|GRANT|SET)/)).toEqual([]);
   });
 
   it('only with the chosen databases', async () => {
-    await run();
-    catalog.lose();
-    const report = await restored({ what: 'all' }, { databases: ['hr'] });
-    expect([report.outcome, Object.keys(starrocks.databases)]).toEqual(['changed', ['hr']]);
-    expect(catalog.grantsOf('ROLE analyst')).toEqual([
+    const saved = await backUp();
+    lose(['hr.people']);
+    expect(openOf(await restore(saved, 'all', { scope: { kind: 'all', databases: ['hr'] } }))).toEqual([]);
+    expect(grantsOf('ROLE analyst')).toEqual([
       "GRANT ALTER ON RESOURCE GROUP bi TO ROLE 'analyst'",
       "GRANT SELECT ON ALL TABLES IN DATABASE hr TO ROLE 'analyst'",
     ]);
   });
 
   it('but nobody gets a right on a copy', async () => {
-    await run();
-    expect([(await restored({ what: 'sales' })).outcome, sent(/^(GRANT|CREATE MAT)/)]).toEqual(['changed', []]);
-    expect(catalog.propertiesOf('sales_restored.orders')).toEqual({ colocate_with: 'g1', replication_num: '3' });
+    const saved = await backUp();
+    const tables = [{ from: 'orders', to: 'orders' }];
+    const plan: RestorePlan = {
+      from: 'sales',
+      to: 'copy',
+      tables,
+      isWhole: false,
+      snapshot: '',
+      timestamp: '',
+      as_of: '',
+    };
+    lose(['copy.orders']);
+    expect([openOf(await restore(saved, 'sales', { plans: [plan] })), sent(/^(GRANT|CREATE)/)]).toEqual([[], []]);
+    expect(catalog.sql('SHOW CREATE TABLE copy.orders')[0]?.['Create Table']).toContain('"colocate_with" = "g1"');
   });
 
-  it('and no view takes the place of a database that did not', async () => {
-    await run();
-    catalog.lose();
-    starrocks.refuse = sql => (sql.startsWith('RESTORE SNAPSHOT `sales`') ? 'The disks are full' : undefined);
-    expect([(await restored({ what: 'all' })).outcome, sent(/^CREATE MAT/)]).toEqual(['failed', []]);
+  it.each(['all', 'sales'])('and with %s no view takes the place of a database that did not', async what => {
+    const saved = await backUp();
+    lose(['hr.people']);
+    await restore(saved, what, { failed: ['sales'] });
+    expect(sent(/^CREATE (MAT|DATABASE.*sales)/)).toEqual([]);
+  });
+
+  it('with views that are created under the global sql_mode', async () => {
+    catalog.sql("SET GLOBAL sql_mode = 'PIPES_AS_CONCAT'");
+    const saved = await backUp();
+    lose();
+    await restore(saved);
+    const before = catalog.sent[catalog.sent.findIndex(sql => sql.startsWith('CREATE VIEW')) - 1];
+    expect(before).toBe("SET sql_mode = 'PIPES_AS_CONCAT', time_zone = 'Europe/Berlin'");
   });
 });
 
-describe('a restore ends as `differs`, and names', () => {
-  async function afterLoss(what = 'all'): Promise<readonly string[]> {
-    catalog.lose();
-    const { outcome, dangers } = await restored({ what });
-    expect(outcome).toBe('differs');
-    return dangers.filter(text => !/^The restore (gave|created)(?!.*new passwords)/.test(text));
-  }
+describe('nobody gains a right without a sentence', () => {
+  const SENTENCES = [
+    'The restore created the role analyst.',
+    "The restore created 'ann'@'%' with no password at all, so anybody can log in under that name.",
+    'The restore gave the role analyst: ALTER ON RESOURCE GROUP bi; SELECT ON ALL TABLES IN DATABASE hr; SELECT ON MATERIALIZED VIEW sales.by_day; SELECT ON VIEW reports.top.',
+    "The restore gave 'ann'@'%': INSERT, SELECT ON TABLE sales.orders WITH GRANT OPTION; analyst as default roles; the role analyst; the role db_admin.",
+  ];
 
-  it('each statement that StarRocks refuses', async () => {
-    await run();
-    starrocks.refuse = sql => (sql.startsWith('GRANT') ? 'Not today' : undefined);
-    expect((await afterLoss()).filter(text => /^StarRocks refused GRANT .*: Not today\.$/.test(text))).toHaveLength(8);
+  it('in the result of each statement', async () => {
+    const saved = await backUp();
+    lose();
+    const results = await restore(saved);
+    expect(messagesOf(results)).toEqual(SENTENCES);
+    const named = results.filter(one => one.kind === 'verified' && one.message !== undefined).map(({ name }) => name);
+    expect(named).toEqual(['the role analyst', "the user 'ann'@'%'", ...sent(/^(GRANT|SET DEFAULT)/)]);
   });
 
-  it('a statement that has no effect', async () => {
-    await run();
-    const behind = fe.answer;
-    fe.answer = sql => (sql.startsWith('SET GLOBAL') ? 'ok' : behind(sql));
-    expect(await afterLoss()).toEqual([
-      'StarRocks took the global variable time_zone = Europe/Berlin, but does not show it.',
+  it('beforehand, without any change', async () => {
+    const saved = parseSavedDefinitions(2, await backUp());
+    lose([]);
+    expect(await describeRightsToRestore(catalog, saved, targetOf('all'))).toEqual(
+      SENTENCES.map(text => text.replace('created', 'would create').replace('gave', 'would give')),
+    );
+    expect(sent(/^(?!SHOW |SELECT )/)).toEqual([]);
+  });
+
+  it('also if a killed run gave it', async () => {
+    expect(messagesOf(await restore(await backUp(), 'all', { isResumed: true }))).toEqual(
+      SENTENCES.map(text => text.replace('The restore', 'An earlier run may have').replace('gave', 'given')),
+    );
+  });
+
+  it('also if StarRocks does not show it afterwards', async () => {
+    const saved = await backUp();
+    lose();
+    catalog.instead = sql => (sql === 'SHOW ROLES' && sent(/^GRANT/).length > 0 ? 'Not now' : undefined);
+    expect((await restore(saved)).find(({ name }) => name.startsWith('GRANT `db_admin`'))).toMatchObject({
+      kind: 'not-compared',
+      message: expect.stringMatching(/^The restore gave 'ann'@'%': .* the role db_admin\. .*: Not now\.$/),
+    });
+  });
+
+  it('also through a variable', async () => {
+    catalog.sql('SET GLOBAL activate_all_roles_on_login = true');
+    const saved = await backUp();
+    lose();
+    expect(messagesOf(await restore(saved))).toContain('The restore gave every user: all their roles at each login.');
+  });
+
+  it('and 300 users with the same rights share their sentences', async () => {
+    const users = Array.from({ length: 300 }, (_, at) => `u${at}`);
+    catalog.sql(...users.flatMap(user => [`CREATE USER ${user}`, `GRANT analyst TO ${user}`]));
+    const saved = await backUp();
+    lose();
+    const names = users.map(user => `'${user}'@'%'`).join(', ');
+    const sentences = messagesOf(await restore(saved));
+    expect([sentences.length, sentences.at(-1)]).toEqual([5, `The restore gave ${names}: the role analyst.`]);
+  });
+});
+
+describe('a definition that needs a person', () => {
+  async function afterLoss(what = 'all', instead = catalog.instead): Promise<string[]> {
+    const saved = await backUp();
+    lose();
+    catalog.instead = instead;
+    return openOf(await restore(saved, what));
+  }
+
+  it('is each statement that StarRocks refuses', async () => {
+    const open = await afterLoss('all', sql => (sql.startsWith('GRANT') ? 'Not today' : undefined));
+    expect(open.filter(text => /^left-out: StarRocks refused GRANT .*: Not today\.$/.test(text))).toHaveLength(8);
+  });
+
+  it('is a statement that has no effect', async () => {
+    expect(await afterLoss('all', sql => (sql.startsWith('SET GLOBAL') ? [] : undefined))).toEqual([
+      'differs: StarRocks took the global variable time_zone = Europe/Berlin, but does not show it.',
     ]);
   });
 
-  it('the grants of a user who is gone, and makes no user for a database', async () => {
-    await run();
+  it('is a grant of a user who is gone: a database brings no user back', async () => {
     expect(await afterLoss('sales')).toContain(
-      "StarRocks refused GRANT INSERT ON TABLE `sales`.`orders` TO USER 'ann'@'%' WITH GRANT OPTION: cannot find user 'ann'@'%'!.",
+      "left-out: StarRocks refused GRANT INSERT ON TABLE `sales`.`orders` TO USER 'ann'@'%' WITH GRANT OPTION: cannot find user 'ann'@'%'!.",
     );
     expect(sent(/^CREATE (USER|ROLE|RESOURCE)/)).toEqual([]);
   });
 
-  it('users who need a password, and lets nobody log in without one', async () => {
+  it('is a user who had a password, and who cannot log in without one', async () => {
     catalog.sql("CREATE USER bob IDENTIFIED BY 'hidden'");
-    await run();
-    expect(await afterLoss()).toEqual([
-      "The restore created 'bob'@'%' with a password that nobody knows. They cannot log in before they get new passwords.",
-    ]);
+    const rest =
+      "created 'bob'@'%' with a password that nobody knows. They cannot log in before they get new passwords.";
+    expect(await afterLoss()).toEqual([`differs: The restore ${rest}`]);
     expect(catalog.sql('SHOW ALL AUTHENTICATION').at(-1)).toMatchObject({ UserIdentity: "'bob'@'%'", Password: 'Yes' });
-    expect((await restored({ what: 'all' })).dangers).toContainEqual(
-      expect.stringMatching(/may have created 'bob'@'%' .* new passwords/),
-    );
+    expect(openOf(await restore(await backUp(), 'all', { isResumed: true }))).toEqual([
+      `differs: An earlier run may have ${rest}`,
+    ]);
   });
 
-  it('users whose default roles nobody could read, and puts none in force', async () => {
-    starrocks.refuse = sql => (sql.startsWith('EXECUTE AS') ? 'Access denied; you need IMPERSONATE' : undefined);
-    await run();
-    expect(await afterLoss()).toEqual([expect.stringMatching(/SET DEFAULT ROLE 'analyst', 'db_admin' TO 'ann'@'%';$/)]);
+  it('is a default role that nobody could read: none is put in force', async () => {
+    catalog.instead = sql => (sql.startsWith('EXECUTE AS') ? 'Access denied; you need IMPERSONATE' : undefined);
+    expect(await afterLoss()).toContainEqual(
+      expect.stringMatching(/SET DEFAULT ROLE 'analyst', 'db_admin' TO 'ann'@'%';$/),
+    );
     expect(sent(/^SET DEFAULT/)).toEqual([]);
   });
 
-  it('what StarRocks did not tell the backup, which says so too', async () => {
-    starrocks.refuse = sql => (sql === 'SHOW ROLES' ? 'Access denied; you need the GRANT privilege' : undefined);
-    const untold = 'The backup has no users, roles and grants: Access denied; you need the GRANT privilege.';
-    expect(await run()).toMatchObject({ outcome: 'differs', dangers: [untold] });
+  it('is what StarRocks did not tell the backup', async () => {
+    catalog.instead = sql => (sql === 'SHOW ROLES' ? 'Access denied; you need the GRANT privilege' : undefined);
+    const untold = 'left-out: The backup has no users, roles and grants: Access denied; you need the GRANT privilege.';
     expect([await afterLoss(), sent(/^CREATE VIEW/).length]).toEqual([[untold], 1]);
   });
 
-  it('definitions that the bucket has lost, and brings the data back', async () => {
-    await run();
-    await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/definitions.json`);
-    expect(await afterLoss()).toContainEqual(
-      expect.stringContaining('The backup has no users, grants, views or settings'),
-    );
-    expect(starrocks.databases).toEqual(starrocks.kept);
-  });
-
-  it('a routine load with its offsets, and starts none', async () => {
-    const behind = fe.answer;
+  it('is a routine load, with its offsets: none is started', async () => {
     const load = { Name: 'from_kafka', TableName: 'orders', State: 'PAUSED', Progress: '{"0":"499"}' };
-    fe.answer = sql => (sql === 'SHOW ROUTINE LOAD FROM `sales`' ? [load] : behind(sql));
-    await run();
+    catalog.instead = sql => (sql === 'SHOW ROUTINE LOAD FROM `sales`' ? [load] : undefined);
     expect(await afterLoss()).toEqual([
-      'The routine load sales.from_kafka did not come back; it was paused. It wrote into orders, and stood at {"0":"499"}.',
-      expect.stringMatching(
-        /^The offsets of the routine loads of sales are as of .* UTC, and its rows as of .* UTC\.$/,
-      ),
+      'left-out: The routine load sales.from_kafka did not come back; it was paused. It wrote into orders, and stood at {"0":"499"}.',
     ]);
     expect(sent(/^CREATE ROUTINE/)).toEqual([]);
   });
 });
 
-describe('expiry', () => {
+describe('definitions.json', () => {
   it.each([
-    ['dynamic_partition.enable', 'true', 'false'],
-    ['partition_live_number', '3', '-1'],
-    ['partition_ttl', '2 DAY', '0 DAY'],
-    ['partition_retention_condition', 'd >= current_date()', ''],
-  ])('by %s is held, and the printed statement starts it', async (key, value, held) => {
-    catalog.sql(`ALTER TABLE hr.people SET ('${key}' = '${value}')`);
-    await run();
-    catalog.lose();
-    const { outcome, dangers } = await restored({ what: 'all' });
-    const hints = dangers.filter(text => !text.startsWith('The restore '));
-    expect([outcome, hints.length, catalog.propertiesOf('hr.people')[key]]).toEqual(['changed', 1, held]);
-    catalog.sql(hints.join().replace(/.* again: /, ''));
-    expect(catalog.propertiesOf('hr.people')[key]).toBe(value);
+    ['is lost', () => null],
+    ['is cut', (text: string) => text.slice(0, 100)],
+    ['is no object', () => 'null'],
+    ['lacks a key', (text: string) => text.replace('"habits"', '"other"')],
+    ['has a text for a number', (text: string) => text.replace('"replicas":3', '"replicas":"3"')],
+    ['has a grant without a grantee', (text: string) => text.replace('"to":{"role":"analyst"}', '"to":{}')],
+  ])('that %s is named, and nothing of it is sent', async (_, spoil) => {
+    const saved = parseSavedDefinitions(2, spoil(await backUp()));
+    lose();
+    expect([openOf(await restore(saved)), sent(/^(?!SHOW )/)]).toEqual([
+      [expect.stringContaining('left-out: The backup has no users, grants, views or settings')],
+      [],
+    ]);
   });
 
-  it('that StarRocks does not switch off is named', async () => {
-    catalog.sql("ALTER TABLE hr.people SET ('partition_ttl' = '2 DAY')");
-    await run();
-    starrocks.refuse = sql => (sql.includes('partition_ttl') ? 'Unknown table property' : undefined);
-    const { outcome, dangers } = await restored({ what: 'hr' });
-    expect([outcome, dangers]).toEqual(['differs', [expect.stringContaining('so it may soon delete old partitions')]]);
+  it.each([
+    ['"privilege":"INSERT"', '"privilege":"root TO ann -- "'],
+    ['"privilege":"INSERT"', '"privilege":"ALL ON SYSTEM TO ANN"'],
+    ['"kind":"VIEW"', '"kind":"ALL TABLES IN ALL DATABASES TO ROLE public -- "'],
+    ['"name":"top"', '"name":"top","takes":"int), other(int"'],
+    ['"name":"top"', '"name":"*"'],
+  ])('gives no right in which %s has become %s', async (from, to) => {
+    const saved = (await backUp()).replace(from, to);
+    lose();
+    expect(openOf(await restore(saved))).toEqual([expect.stringMatching(/^left-out: .* could mean more/)]);
+    expect(sent(/^GRANT/)).toHaveLength(7);
+  });
+
+  it('keeps the statement of a task to itself, which release 0.4.0 wrote into it', async () => {
+    const what = `the task t (PERIODICAL START(2026-12-26T12:11:10) EVERY(1 DAYS): INSERT INTO a SELECT * FROM FILES("k" = "sesame"))`;
+    const saved = JSON.stringify({ ...JSON.parse(await backUp()), notKept: [{ what }] });
+    expect((await restore(saved)).filter(({ kind }) => kind !== 'present')).toEqual([
+      {
+        item: 'definition',
+        kind: 'left-out',
+        name: 'the task t (PERIODICAL START(2026-12-26T12:11:10) EVERY(1 DAYS))',
+        message: expect.not.stringContaining('sesame'),
+      },
+    ]);
   });
 });
 
@@ -212,14 +332,23 @@ GRANT 'analyst' TO 'ann'@'%';
 GRANT SELECT ON TABLE sales.gone TO USER 'ann'@'%';
 SET DEFAULT ROLE ALL TO 'ann'@'%';
 
+-- resource groups
+
+CREATE RESOURCE GROUP IF NOT EXISTS \`bi\` TO (role='analyst', query_type in ('select', 'insert')), (db='sales') WITH ('cpu_weight' = '1', 'mem_limit' = '30%');
+
 -- views of sales
 
 CREATE DATABASE IF NOT EXISTS \`sales\`;
 
 USE \`sales\`;
 
-CREATE MATERIALIZED VIEW \`by_day\`
-REFRESH ASYNC AS SELECT * FROM orders;
+CREATE MATERIALIZED VIEW \`by_day\` (\`id\`)
+DISTRIBUTED BY RANDOM
+REFRESH ASYNC
+PROPERTIES (
+"replication_num" = "1"
+)
+AS SELECT * FROM orders;
 
 -- routine loads of sales
 
@@ -234,42 +363,57 @@ FROM KAFKA
 );
 `;
 
-  beforeEach(async () => {
-    await run();
-    const bucket = bucketFor(desired.cluster);
-    const [{ name = '', cluster, release, repository, databases = {} } = {}] = await manifests();
-    const copies = Object.entries(databases).map(([database, { files: _, ...copy }]) => [database, copy]);
-    const manifest = {
-      format: 1,
-      name,
-      cluster,
-      release,
-      repository,
-      missing: [],
-      databases: Object.fromEntries(copies),
-    };
-    await bucket.write(`${name}/manifest.json`, JSON.stringify(manifest));
-    await bucket.write(`${name}/definitions.sql`, TEXT);
-    for (const object of ['manifest.copy.json', 'definitions.json']) await bucket.remove(`${name}/${object}`);
-    catalog.lose();
-  });
+  beforeEach(() => lose());
 
-  it('has its statements sent, except those of routine loads', async () => {
-    const { outcome, dangers } = await restored({ what: 'all' });
-    expect([outcome, starrocks.databases, sent(/^CREATE ROUTINE/)]).toEqual(['differs', starrocks.kept, []]);
-    expect(catalog.grantsOf('ROLE analyst')).toEqual([
-      "GRANT SELECT ON MATERIALIZED VIEW sales.by_day TO ROLE 'analyst'",
+  it('comes back, except its routine loads, and names every new right', async () => {
+    const saved = parseSavedDefinitions(1, TEXT);
+    expect(await describeRightsToRestore(catalog, saved, targetOf('all'))).toContain(
+      "The restore would give 'ann'@'%': SELECT ON TABLE sales.gone; analyst as default roles; the role analyst.",
+    );
+    const results = await restore(saved);
+    expect([grantsOf('ROLE analyst'), sent(/^CREATE (RESOURCE|ROUTINE)/)]).toEqual([
+      ["GRANT SELECT ON MATERIALIZED VIEW sales.by_day TO ROLE 'analyst'"],
+      [
+        "CREATE RESOURCE GROUP IF NOT EXISTS `bi` TO (`role` = 'analyst', `query_type` IN ('select', 'insert')), (`db` = 'sales') WITH ('cpu_weight' = '1', 'mem_limit' = '30%')",
+      ],
     ]);
-    expect(dangers).toEqual([
-      "The restore created 'ann'@'%' with a password that nobody knows. They cannot log in before they get new passwords.",
-      "StarRocks refused GRANT SELECT ON TABLE `sales`.`gone` TO USER 'ann'@'%': cannot find table gone in db sales.",
+    expect(openOf(results)).toEqual([
+      expect.stringMatching(/^differs: The restore created 'ann'@'%' .* new passwords\.$/),
+      "left-out: StarRocks refused GRANT SELECT ON TABLE `sales`.`gone` TO USER 'ann'@'%': cannot find table gone in db sales.",
       expect.stringContaining('The routine load sales.from_kafka did not come back'),
       expect.stringContaining('all roles of a user are in force at each login'),
-      'The restore created the role analyst.',
-      'The restore gave the role analyst: SELECT ON MATERIALIZED VIEW sales.by_day.',
-      "The restore gave 'ann'@'%': analyst as default roles; the role analyst.",
-      expect.stringContaining('It knows no colocation'),
     ]);
+    expect(messagesOf(results)).toEqual(
+      expect.arrayContaining([
+        'The restore created the role analyst.',
+        "The restore gave 'ann'@'%': analyst as default roles; the role analyst.",
+        expect.stringContaining('It knows no colocation'),
+      ]),
+    );
+  });
+
+  it.each([
+    [
+      'a column',
+      '(`id`)',
+      "(`x`) REFRESH MANUAL AS SELECT * FROM orders; GRANT 'root' TO 'ann'@'%'; CREATE VIEW v (`y`)",
+    ],
+    [
+      'a column with line breaks',
+      '(`id`)',
+      "(`x`) REFRESH MANUAL AS SELECT * FROM orders;\n\nGRANT 'root' TO 'ann'@'%';\n\nCREATE VIEW v (`y`)",
+    ],
+    [
+      'a table in a grant',
+      'sales.gone',
+      "sales.orders TO USER 'ann'@'%'; GRANT 'root' TO 'ann'@'%'; GRANT DROP ON TABLE sales.orders",
+    ],
+  ])('runs nothing that came out of the name of %s', async (_, name, forged) => {
+    const results = await restore(parseSavedDefinitions(1, TEXT.replace(name, forged)));
+    expect([grantsOf('ann'), sent(/MANUAL|^CREATE VIEW/)]).toEqual([["GRANT 'analyst' TO 'ann'@'%'"], []]);
+    expect(openOf(results)).toContainEqual(
+      expect.stringMatching(/not run|refused GRANT SELECT ON TABLE `sales`.`orders TO/),
+    );
   });
 
   it.each([
@@ -277,8 +421,8 @@ FROM KAFKA
     ['sales.orders', ['the routine']],
     ['sales', ['GRANT SELECT', 'GRANT SELECT', 'the materialized', 'the routine']],
   ])('names what does not come back with %s', async (what, begins) => {
-    const { outcome, dangers } = await restored({ what });
-    expect(dangers.flatMap(text => /did not come back with \S+: (\w+ \w+)/.exec(text)?.[1] ?? [])).toEqual(begins);
-    expect(outcome).toBe(begins.length === 0 ? 'changed' : 'differs');
+    const open = openOf(await restore(parseSavedDefinitions(1, TEXT), what));
+    expect(open.map(text => /did not come back with \S+: (\w+ \w+)/.exec(text)?.[1])).toEqual(begins);
+    expect(sent(/^(?!SHOW )/)).toEqual([]);
   });
 });

@@ -5,6 +5,7 @@ import {
   type Grantee,
   granteeSql,
   grantStatement,
+  isUnambiguous,
   type ParsedGrants,
   parseGrantRows,
   parseUserName,
@@ -179,7 +180,15 @@ function rightChanges({ roles, users, grants }: Accounts): SqlChange[] {
   const memberships = (of: readonly string[], to: Grantee): SqlChange[] =>
     of.map(role => change(`GRANT ${sqlName(role)} TO ${granteeSql(to)}`, to, `the role ${role}`));
   return [
-    ...grants.map(grant => change(grantStatement(grant), grant.to, rightText(grant).replaceAll('`', ''))),
+    ...grants.map(grant => {
+      if (isUnambiguous(grant)) return change(grantStatement(grant), grant.to, rightText(grant).replaceAll('`', ''));
+      const what = `a right of ${granteeName(grant.to)}`;
+      return {
+        what,
+        statements: [],
+        leftOut: `The backup has ${what} in a form that could mean more. It was not given.`,
+      };
+    }),
     ...roles.flatMap(one => memberships(one.roles, { role: one.name })),
     ...users.flatMap(user => memberships(user.roles, { user })),
   ];

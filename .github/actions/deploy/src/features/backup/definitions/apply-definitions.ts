@@ -31,14 +31,9 @@ import {
   type Session,
   type SqlChange,
 } from './sql-changes.ts';
-import {
-  createViewSqlChange,
-  hasHiddenPassword,
-  readTableSettings,
-  tableSettingChanges,
-  viewLabelForMessages,
-} from './tables-and-views.ts';
+import { readTableSettings, tableSettingChanges } from './tables-and-views.ts';
 import { readGlobalVariableValues, setGlobalVariableChanges } from './variables.ts';
+import { createViewSqlChange, viewLabel } from './views.ts';
 
 interface TargetCluster {
   readonly sql: Session;
@@ -77,13 +72,15 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
   'resource groups': async ({ groups }, { sql }) =>
     groups.length === 0 ? [] : resourceGroupChanges(groups, await readResourceGroups(sql)),
   views: async ({ views }, { sql, backends }) => {
-    const present = await readExistingTables(sql);
-    return views.map(view => {
-      const what = viewLabelForMessages(view);
-      if (present.get(view.database)?.has(view.table)) return { what, statements: [] };
-      if (!hasHiddenPassword(view)) return createViewSqlChange(view, backends);
-      return { what, statements: [], leftOut: `The backup has no password of ${what}. Create it again.` };
-    });
+    if (views.length === 0) return [];
+    // Creating a view changes the session, which must not affect what is read here and afterwards.
+    sql.close();
+    const [present, globals] = [await readExistingTables(sql), await readGlobalVariableValues(sql)];
+    return views.map(view =>
+      present.get(view.database)?.has(view.table)
+        ? { what: viewLabel(view), statements: [] }
+        : createViewSqlChange(view, backends, globals),
+    );
   },
   grants: async (wanted, { sql }) => grantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'default roles and properties of users': async (wanted, { sql }) => {
@@ -226,7 +223,10 @@ async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<
         `The backup does not know the default roles of ${userIdentitySql(user)}, so it gave none. Leave out those that were none, and run: ${defaultRolesStatement(user, user.roles)};`,
       ),
     ),
-    ...accounts.otherRights.map(text => leftOut(text, `This right did not come back: ${text}.`)),
+    // Names are unquoted in this text, and somebody may paste it into a client.
+    ...accounts.otherRights
+      .map(text => text.replace(/[;#\\\n]|--|\/\*/g, '?'))
+      .map(text => leftOut(text, `This right did not come back: ${text}.`)),
     ...notKept.map(
       ({ what }): ItemResult =>
         there.some(one => one.what === what)

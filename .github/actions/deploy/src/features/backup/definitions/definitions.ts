@@ -7,14 +7,9 @@ import { type Grant, isGrantOnTable } from './grants.ts';
 import { filterClassifiersByDatabase, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
 import { type RoutineLoad, readRoutineLoads } from './routine-loads.ts';
 import { isSqlRefusal, type Queryable, sqlRefusalReason } from './sql-changes.ts';
-import {
-  readTableSettings,
-  showCreateTable,
-  type TableName,
-  type TableSettings,
-  type ViewDefinition,
-} from './tables-and-views.ts';
+import { readTableSettings, showCreateTable, type TableName, type TableSettings } from './tables-and-views.ts';
 import { type GlobalVariables, readGlobalVariableValues, readNonDefaultVariables } from './variables.ts';
+import { type ViewDefinition, viewWithoutSecrets } from './views.ts';
 
 /**
  * The users, grants, views and settings of a cluster. A backup stores them itself, because StarRocks' snapshots omit
@@ -106,7 +101,7 @@ async function readObjects(
       await attempt(about(one.table), 0, async () => tables.push(await readTableSettings(sql, one)));
     for (const { TableId: at, TableName: table = '', Type: type = '' } of rows.filter(row => row['Type'] !== 'OLAP')) {
       const text = await attempt(about(table), null, () => showCreateTable(sql, { database, table }));
-      if (text !== null) views.set(Number(at), { database, table, type, text });
+      if (text !== null) views.set(Number(at), viewWithoutSecrets({ database, table, type, text }));
     }
   }
   return { databases, tables, views: [...views].toSorted(([a], [b]) => a - b).map(([, view]) => view) };
@@ -147,12 +142,12 @@ export const UNRESTORABLE_OBJECT_READERS: Readonly<Record<string, (sql: Queryabl
   'global functions': async sql =>
     (await sql.query('SHOW GLOBAL FUNCTIONS')).map(row => ({ what: `the global function ${Object.values(row)[0]}` })),
   'scheduled tasks': async sql =>
-    (await sql.query('SELECT TASK_NAME, SCHEDULE, `DATABASE`, DEFINITION FROM information_schema.tasks')).flatMap(
-      ({ TASK_NAME: name = '', SCHEDULE: schedule = '', DATABASE: database = '', DEFINITION: text }) =>
+    (await sql.query('SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema.tasks')).flatMap(
+      ({ TASK_NAME: name = '', SCHEDULE: schedule = '', DATABASE: database = '' }) =>
         // Skip tasks that are not periodic, and tasks of materialized views, which create their own.
         !schedule.startsWith('PERIODICAL') || /^mv-\d+$/.test(name)
           ? []
-          : { what: `the task ${name} (${schedule}: ${text})`, ...(database !== '' && { database }) },
+          : { what: `the task ${name} (${schedule})`, ...(database !== '' && { database }) },
     ),
   pipes: async sql =>
     (await sql.query('SELECT DATABASE_NAME, PIPE_NAME FROM information_schema.pipes')).map(

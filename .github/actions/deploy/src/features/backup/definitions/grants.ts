@@ -76,10 +76,18 @@ function readGrants(text: string, to: Grantee): Grant[] | null {
   const [, list = '', object = '', option] = GRANT.exec(text) ?? [];
   const privileges = list.split(', ');
   const on = object === 'ALL DATABASES' ? databasesOrPipes(privileges) : readTarget(object);
-  // Give up on an object named `*`: in a GRANT statement, `*` means every table, even when quoted.
-  if (on === null || on.name === '*') return null;
-  return privileges.map(privilege => ({ privilege, on, to, mayPassOn: option !== undefined }));
+  const grants = on && privileges.map(privilege => ({ privilege, on, to, mayPassOn: option !== undefined }));
+  return grants?.every(isUnambiguous) ? grants : null;
 }
+
+/**
+ * Whether the statement of a grant means this one right. Its privilege, kind and argument types cannot be quoted. The name
+ * `*` means every object even when quoted, and StarRocks drops a backquote from a name.
+ */
+export const isUnambiguous = ({ privilege, on: { kind, database = '', name = '', takes = '' } }: Grant): boolean =>
+  [privilege, kind].every(words => /^(?!.*\b(ON|TO)\b)[A-Z][A-Z_ ]*$/.test(words)) &&
+  /^([\w ,<>]|\([\d, ]+\))*$/.test(takes) &&
+  ![database, name].some(part => /^\*$|`/.test(part));
 
 /**
  * Decides whether a grant on ALL DATABASES is really on databases or on pipes, because SHOW GRANTS prints these words

@@ -21,7 +21,8 @@ import { isClusterDefinitions } from './definitions-schema.ts';
 import { grantStatement } from './grants.ts';
 import { parseLegacyScript } from './legacy-script.ts';
 import type { Session } from './sql-changes.ts';
-import { type TableSettings, viewLabelForMessages } from './tables-and-views.ts';
+import type { TableSettings } from './tables-and-views.ts';
+import { viewLabel } from './views.ts';
 
 /** The users, grants, views and settings that a backup keeps beside its data snapshots. */
 export interface SavedDefinitions {
@@ -39,7 +40,11 @@ export interface SavedDefinitions {
 export function parseSavedDefinitions(format: 1 | 2, text: string | null): SavedDefinitions {
   if (format === 1 && text !== null) return { definitions: NO_DEFINITIONS, script: parseLegacyScript(text) };
   const found = parseJson(text ?? '');
-  if (isClusterDefinitions(found)) return { definitions: found, script: null };
+  if (isClusterDefinitions(found)) {
+    // Release 0.4.0 wrote the statement of a task after its schedule, with the secrets in it.
+    const notKept = found.notKept.map(one => ({ ...one, what: one.what.replace(/(\(PERIODICAL.*?): .*/s, '$1)') }));
+    return { definitions: { ...found, notKept }, script: null };
+  }
   const lost = { what: 'users, grants, views or settings', why: 'the bucket does not have them as they were written' };
   return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, script: null };
 }
@@ -99,7 +104,7 @@ export async function restoreDefinitions(
   const limits: ItemResult = { item: 'definition', kind: 'present', name, message: NOT_IN_FORMAT_1 };
   if (target.scope.kind !== 'all') return [...onlyInScript(wanted, target.scope), limits];
   const results = await applyDefinitions(wanted, into, doing);
-  const guessed = results.filter(one => one.name.startsWith('SET DEFAULT ROLE ') && one.kind === 'verified');
+  const guessed = results.filter(one => /^SET DEFAULT ROLE /.test(one.name) && one.kind === 'verified');
   return [...results, ...(guessed.length === 0 ? [] : [openResult('differs', 'the default roles', ALL_ROLES)]), limits];
 }
 
@@ -113,7 +118,7 @@ const ALL_ROLES =
 const onlyInScript = ({ accounts, views, loads }: ClusterDefinitions, scope: RestoreScope): ItemResult[] =>
   [
     ...accounts.grants.map(grantStatement),
-    ...views.filter(({ type }) => type !== 'VIEW').map(viewLabelForMessages),
+    ...views.filter(({ type }) => type !== 'VIEW').map(viewLabel),
     ...loads.map(({ database, name }) => `the routine load ${database}.${name}`),
   ].map(name => {
     const reason = `This backup has it only in ${BACKUP_FILE_NAMES.definitions}`;

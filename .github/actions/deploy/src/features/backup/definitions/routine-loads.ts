@@ -1,4 +1,5 @@
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlTokens } from '../../../remote/starrocks/split-statements.ts';
 import { isSqlRefusal, type Queryable } from './sql-changes.ts';
 import type { TableName } from './tables-and-views.ts';
 
@@ -48,7 +49,21 @@ async function readJob(sql: Queryable, { database, table, name }: TableName & { 
   const rest = text.slice(text.indexOf(` on ${table}`) + ` on ${table}`.length);
   const [, clauses, properties = '', kafka = ''] = /^,?(.*)\nPROPERTIES\n(.*)\nFROM KAFKA\n(.*)$/s.exec(rest) ?? [];
   if (clauses === undefined) return null;
-  return { clauses: clauses.trim(), properties: pairsIn(properties), kafka: pairsIn(kafka) };
+  return { clauses: clauses.trim(), properties: pairsIn(properties), kafka: withoutSecrets(pairsIn(kafka)) };
+}
+
+/** The properties of FROM KAFKA that are known to hold no secret. Unlike those of the job, they can have any key. */
+const HARMLESS =
+  /^(kafka_(broker_list|topic|partitions|offsets)|property\.(kafka_default_offsets|(group|client)\.id|security\.protocol|sasl\.mechanisms?|sasl\.kerberos\.(service\.name|principal)|ssl\.\w+\.location|auto\.offset\.reset|isolation\.level|[\w.]+\.(ms|bytes)))$/;
+
+const withoutSecrets = (kafka: Properties): Properties =>
+  Object.fromEntries(Object.entries(kafka).map(([key, value]) => [key, HARMLESS.test(key) ? value : '******']));
+
+/** Whether the clauses stay inside their place in a statement. StarRocks does not quote the names of their columns. */
+function areContained(clauses: string): boolean {
+  // Only a quote that is never closed can swallow the last dot.
+  const tokens = sqlTokens(`${clauses}\n.`).map(({ text }) => text);
+  return tokens.at(-1) === '.' && !tokens.some(one => /^(--|\/\*|\$\$|[;#\\]|(PROPERTIES|FROM|SELECT)$)/i.test(one));
 }
 
 /** Parses a job's properties line by line. Each is on its own line, and StarRocks escapes nothing in a value. */
@@ -70,13 +85,14 @@ const nextOffset = (last: string): string =>
 export function recreateRoutineLoadInstructions({ database, table, name, state, progress, job }: RoutineLoad): string {
   const stopped = `The routine load ${database}.${name} did not come back${state === 'PAUSED' ? '; it was paused' : ''}.`;
   if (state === '') return `${stopped} This backup does not know its offsets. Create it again.`;
-  if (job === null) return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;
+  if (job === null || !areContained(job.clauses))
+    return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;
   const offsets = Object.keys(progress).length > 0 && {
     kafka_partitions: Object.keys(progress).join(','),
     kafka_offsets: Object.values(progress).map(nextOffset).join(','),
   };
-  const clauses = job.clauses === '' ? '' : ` ${job.clauses.replaceAll('\n', ' ')}`;
-  const statement = `CREATE ROUTINE LOAD ${sqlName(database, name)} ON ${sqlName(table)}${clauses} PROPERTIES (${propertyList(job.properties)}) FROM KAFKA (${propertyList({ ...job.kafka, ...offsets })});`;
+  const clauses = job.clauses === '' ? '' : ` ${job.clauses.replaceAll(',\n', ', ')}`;
+  const statement = `CREATE ROUTINE LOAD ${sqlName(database, name)} ON ${sqlName(table)}${clauses} PROPERTIES (${propertyList(job.properties)}) FROM KAFKA (${propertyList({ ...withoutSecrets(job.kafka), ...offsets })});`;
   const secrets = /\*{3}/.test(statement) ? ', with its secrets in place of the asterisks' : '';
   const from =
     offsets === false
