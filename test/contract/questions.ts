@@ -1,7 +1,6 @@
 import { createUserStatements } from '#deploy/remote/starrocks/deploy-user.ts';
 import {
   SHOW_GLOBAL_VARIABLES,
-  SHOW_HIDDEN_VARIABLES,
   SHOW_VERBOSE_VARIABLES,
   setGlobalStatement,
 } from '#deploy/remote/starrocks/global-variables.ts';
@@ -175,7 +174,7 @@ const setGlobals = (...values: readonly (readonly [string, string | null])[]): Q
 ];
 
 const VARIABLES: readonly Question[] = [
-  { sql: SHOW_HIDDEN_VARIABLES },
+  { sql: 'SET enable_show_all_variables = true' },
   ...setGlobals(['query_timeout', '600'], ['enable_profile', 'on'], ['sql_mode', 'pipes_as_concat,only_full_group_by']),
   ...setGlobals(['query_timeout', 'soon'], ['query_timeout', '0'], ['enable_profile', 'maybe'], ['time_zone', 'utc']),
   ...setGlobals(['query_timeout', null], ['enable_profile', null], ['sql_mode', null]),

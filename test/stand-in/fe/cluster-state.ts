@@ -22,6 +22,9 @@ export interface ClusterState {
   readonly groups?: Readonly<Record<string, ResourceGroup>>;
   /** Global variables that somebody has set. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** By database, as SHOW PROC shows them. */
+  readonly quotas?: Readonly<Record<string, { readonly DATA?: string; readonly REPLICA?: string }>>;
+  readonly sql_blacklist?: readonly string[];
   readonly views?: readonly View[];
   readonly next_frontend_id: number;
   readonly next_id: number;

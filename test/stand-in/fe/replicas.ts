@@ -109,7 +109,7 @@ export function databaseFolder(state: ClusterState, path: string): Table | null 
   const names = databasesOf(state);
   const tables = definedTables(state);
   const [, databaseId, tableId, end] = /^dbs(?:\/(\d+)(?:\/(\d+)(\/partitions))?)?$/.exec(path) ?? [];
-  if (path === 'dbs') return databaseRows(names, tables);
+  if (path === 'dbs') return databaseRows(state, names, tables);
   const database = names[Number(databaseId) - FIRST_DATABASE] ?? BUILT_IN.find(([id]) => id === databaseId)?.[1];
   if (database === undefined) return null;
   if (end === undefined) return tableRows(state, database);
@@ -140,12 +140,15 @@ export function statisticRows(state: ClusterState): Table {
 }
 
 /** DbsProcDir.java */
-const databaseRows = (names: readonly string[], tables: readonly Defined[]): Table => ({
+const databaseRows = ({ quotas }: ClusterState, names: readonly string[], tables: readonly Defined[]): Table => ({
   columns: ['DbId', 'DbName', 'TableNum', 'Quota', 'LastConsistencyCheckTime', 'ReplicaQuota'],
   rows: [
     ...names.map((name, at) => [FIRST_DATABASE + at, name, tables.filter(({ database }) => database === name).length]),
     ...BUILT_IN,
-  ].map(row => [...row.map(String), '8388608.000 TB', 'NULL', '9223372036854775807']),
+  ].map(row => {
+    const { DATA = '8388608.000 TB', REPLICA = '9223372036854775807' } = quotas?.[String(row[1])] ?? {};
+    return [...row.map(String), DATA, 'NULL', REPLICA];
+  }),
 });
 
 /** TablesProcDir.java */

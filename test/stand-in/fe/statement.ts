@@ -6,6 +6,7 @@ import { type BackupQuestion, type BackupStatement, parseBackupStatement } from 
 import type { BlacklistStatement } from './blacklist.ts';
 import { type CatalogStatement, plain, propertiesIn, TABLE } from './catalog-rule.ts';
 import type { Backend } from './cluster-state.ts';
+import { LIMIT_RULES } from './limits.ts';
 import { GROUP_RULES } from './resource-groups.ts';
 import { TABLE_RULES } from './table-statements.ts';
 import { VARIABLE_RULES } from './variables.ts';
@@ -209,7 +210,10 @@ const grammar: readonly Rule[] = [
     ([user = '', password = '']) => ({ kind: 'setPassword', user, password_hash: passwordHash(password) }),
   ],
   [`EXECUTE AS ${account} WITH NO REVERT`, ([user = '']) => ({ kind: 'executeAs', user })],
-  ['SELECT CURRENT_USER\\(\\) AS who, CURRENT_ROLE\\(\\) AS roles', () => ({ kind: 'whoAmI' })],
+  [
+    'SELECT (?:CURRENT_USER\\(\\)|CONCAT\\(CURRENT_USER\\(\\)\\)) AS who, CURRENT_ROLE\\(\\) AS roles',
+    () => ({ kind: 'whoAmI' }),
+  ],
   ['USE `?(\\w+)`?', ([database = '']) => ({ kind: 'use', database })],
   [
     `SET(?: SESSION)? (${assignment}(?: ?, ?${assignment})*)`,
@@ -289,9 +293,14 @@ const whole = (pattern: string, flags: string): RegExp =>
 
 const compiled = grammar.map(([pattern, make, since = '0']) => [whole(pattern, 'i'), make, since] as const);
 
-const catalog = [...ACCOUNT_RULES, ...GROUP_RULES, ...TABLE_RULES, ...VARIABLE_RULES, ...VIEW_RULES].map(
-  ([pattern, make]) => [whole(pattern, 'is'), make] as const,
-);
+const catalog = [
+  ...ACCOUNT_RULES,
+  ...GROUP_RULES,
+  ...LIMIT_RULES,
+  ...TABLE_RULES,
+  ...VARIABLE_RULES,
+  ...VIEW_RULES,
+].map(([pattern, make]) => [whole(pattern, 'is'), make] as const);
 
 /** Parses a statement as this release does. Throws SyntaxProblem with StarRocks' text. */
 export function parseStatement(sql: string, release: string): Statement {

@@ -67,6 +67,7 @@ export class CatalogSession {
     const [state, session] = [this.#state, this.#session];
     if (statement.kind === 'askCatalog') return rowsOf(statement.answer(state, session));
     if (statement.kind === 'whoAmI') return rowsOf(whoAmI(state, session.user));
+    if (statement.kind === 'showVolumes' || statement.kind === 'showRepositories') return [];
     if (statement.kind === 'showProc')
       return rowsOf(databaseFolder(state, statement.path.slice(1)) ?? { columns: [], rows: [] });
     if (statement.kind === 'use') this.#session = { ...session, database: statement.database };

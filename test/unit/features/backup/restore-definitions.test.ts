@@ -34,6 +34,9 @@ beforeEach(() => {
     'GRANT ALTER ON RESOURCE GROUP bi TO ROLE analyst',
     'GRANT INSERT, SELECT ON TABLE sales.orders TO USER ann WITH GRANT OPTION',
     "SET GLOBAL time_zone = 'Europe/Berlin'",
+    'ALTER DATABASE sales SET DATA QUOTA 1536M',
+    'ALTER DATABASE reports SET REPLICA QUOTA 5000',
+    String.raw`ADD SQLBLACKLIST "select \\* from it's.+"`,
   );
 });
 
@@ -50,7 +53,11 @@ const everything = () => ({
     ...['sales.orders', 'sales.items', 'sales.by_day', 'reports.top'].map(name => `SHOW CREATE TABLE ${name}`),
     "SHOW PROPERTY FOR 'ann'",
     'SHOW GLOBAL VARIABLES',
+    'SHOW SQLBLACKLIST',
   ].map(statement => catalog.sql(statement)),
+  quotas: Object.fromEntries(
+    catalog.sql("SHOW PROC '/dbs'").map(row => [row['DbName'], [row['Quota'], row['ReplicaQuota']]]),
+  ),
   groups: catalog
     .sql('SHOW VERBOSE RESOURCE GROUPS ALL')
     .filter(row => !row['classifiers']?.includes('unknown'))
@@ -138,6 +145,23 @@ describe('what belongs to the data comes back', () => {
     lose(['hr.people']);
     await restore(saved, what, { failed: ['sales'] });
     expect(sent(/^CREATE (MAT|DATABASE.*sales)/)).toEqual([]);
+  });
+
+  it('with the quotas and the SQL blacklist last, since they may refuse other statements', async () => {
+    const saved = await backUp();
+    lose();
+    await restore(saved);
+    expect(sent(/^(?!SHOW )/).slice(-3)).toEqual([
+      'ALTER DATABASE `sales` SET DATA QUOTA 1610612736B',
+      'ALTER DATABASE `reports` SET REPLICA QUOTA 5000',
+      String.raw`ADD SQLBLACKLIST 'select \\* from it\'s.+'`,
+    ]);
+  });
+
+  it('also from a backup of release 0.4.0, which has neither', async () => {
+    const saved = JSON.stringify({ ...JSON.parse(await backUp()), quotas: undefined, blacklist: undefined });
+    lose();
+    expect([openOf(await restore(saved)), sent(/^CREATE VIEW|QUOTA|^ADD/).length]).toEqual([[], 1]);
   });
 
   it('with views that are created under the global sql_mode', async () => {
@@ -271,6 +295,58 @@ describe('a definition that needs a person', () => {
   });
 });
 
+describe('a backup knows its gaps', () => {
+  const gapsIf = async (instead: typeof catalog.instead): Promise<string[]> => {
+    catalog.instead = instead;
+    return (await readDefinitions(catalog)).untold.map(({ what }) => what);
+  };
+
+  it.each([
+    ['EXECUTE AS', 'default roles'],
+    ['SHOW GLOBAL VARIABLES', 'global variables'],
+    ['SHOW SQLBLACKLIST', 'SQL blacklist'],
+    ['SHOW DICTIONARY', 'list of dictionaries'],
+  ])('if StarRocks refuses %s', async (begin, what) => {
+    expect(await gapsIf(sql => (sql.startsWith(begin) ? 'Access denied' : undefined))).toEqual([what]);
+  });
+
+  it('if StarRocks refuses to show a routine load, unless it reads from Pulsar', async () => {
+    const loads = ['KAFKA', 'PULSAR'].map(type => ({ Name: type, DataSourceType: type }));
+    const instead = (sql: string) =>
+      sql === 'SHOW ROUTINE LOAD FROM `hr`' ? loads : sql.startsWith('SHOW CREATE ROUTINE') ? 'No' : undefined;
+    expect(await gapsIf(instead)).toEqual(['definition of the routine load hr.KAFKA']);
+  });
+
+  it('and has none for a statement that the release lacks', async () => {
+    const unknown =
+      "Getting syntax error at line 1, column 5. Detail message: No viable statement for input 'SHOW BASELINE'.";
+    expect(await gapsIf(sql => (sql === 'SHOW BASELINE' ? unknown : undefined))).toEqual([]);
+  });
+
+  it('which do not concern a single database if they are about the cluster', async () => {
+    await gapsIf(sql => (/^(EXECUTE AS|SHOW PLUGINS)/.test(sql) ? 'Access denied' : undefined));
+    expect(openOf(await restore(await backUp(), 'sales'))).toEqual([]);
+  });
+});
+
+describe('an object of which a backup has only the name', () => {
+  const rows = ['host', 'password'].map(Key => ({ Name: 'pg', Key, Value: 'sesame' }));
+
+  it.each([
+    [rows, []],
+    [[], ['left-out: The backup has only the name of the resource pg. Create it again.']],
+    [
+      'Not now',
+      [expect.stringMatching(/Create it again\. StarRocks gave no list of resources, so it may exist: Not now\.$/)],
+    ],
+  ])('is named once unless the cluster has it: %j', async (answer, open) => {
+    catalog.instead = sql => (sql === 'SHOW RESOURCES' ? rows : undefined);
+    const saved = await backUp();
+    catalog.instead = sql => (sql === 'SHOW RESOURCES' ? answer : undefined);
+    expect([openOf(await restore(saved)), saved]).toEqual([open, expect.not.stringContaining('sesame')]);
+  });
+});
+
 describe('definitions.json', () => {
   it.each([
     ['is lost', () => null],
@@ -278,6 +354,7 @@ describe('definitions.json', () => {
     ['is no object', () => 'null'],
     ['lacks a key', (text: string) => text.replace('"habits"', '"other"')],
     ['has a text for a number', (text: string) => text.replace('"replicas":3', '"replicas":"3"')],
+    ['has SQL in a quota', (text: string) => text.replace('"5000"', '"5000 -- "')],
     ['has a grant without a grantee', (text: string) => text.replace('"to":{"role":"analyst"}', '"to":{}')],
   ])('that %s is named, and nothing of it is sent', async (_, spoil) => {
     const saved = parseSavedDefinitions(2, spoil(await backUp()));

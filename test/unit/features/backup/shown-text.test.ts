@@ -3,10 +3,11 @@ import {
   readRoutineLoads,
   recreateRoutineLoadInstructions,
 } from '#deploy/features/backup/definitions/routine-loads.ts';
+import { createSqlErrorCollector } from '#deploy/features/backup/definitions/sql-changes.ts';
 import { createViewSqlChange, viewWithoutSecrets } from '#deploy/features/backup/definitions/views.ts';
 
 const definition = (type: string, text: string) => ({ database: 'd', table: 'v', type, text });
-const changeOf = (type: string, text: string) => createViewSqlChange(definition(type, text), 3, {});
+const changeOf = (type: string, text: string) => createViewSqlChange(definition(type, text), 3, new Map());
 
 /** These three write what SHOW CREATE TABLE does: they escape nothing. */
 const view = (column: string, query: string, clauses = ' SECURITY NONE'): string =>
@@ -120,12 +121,19 @@ describe('a routine load', () => {
     const query = async (sql: string) => [
       sql.startsWith('SHOW CREATE') ? { Job: 'n', text } : { Name: 'n', TableName: 't' },
     ];
-    const [load] = await readRoutineLoads({ query }, 'd');
+    const [load] = await readRoutineLoads({ query }, 'd', createSqlErrorCollector([]));
     expect(load?.job?.kafka).toEqual({
       ...kafka,
       'property.ssl.key.pem': '******',
       'confluent.schema.registry.url': '******',
     });
+  });
+
+  it.each([
+    ['older releases show it', String.raw`["$.id","$.a\\b"]`],
+    ['releases since July 2026 show it', String.raw`[\"$.id\",\"$.a\\\\b\"]`],
+  ])('is printed with its own jsonpaths, as %s', (_, jsonpaths) => {
+    expect(printed('', { jsonpaths })).toContain(String.raw`'jsonpaths' = '[\"$.id\",\"$.a\\\\b\"]'`);
   });
 
   it('is printed without the secrets that an older backup has', () => {

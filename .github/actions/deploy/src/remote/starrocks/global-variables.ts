@@ -8,8 +8,6 @@ import { sqlLiteral, sqlName } from './quoting.ts';
 import type { SqlRow } from './rows.ts';
 import { bareStarRocksErrorText, isTransientFault, SqlFailure } from './sql-failure.ts';
 
-/** Makes SHOW VARIABLES also list the hidden variables that SET accepts, such as exec_mem_limit. */
-export const SHOW_HIDDEN_VARIABLES = 'SET enable_show_all_variables = true';
 export const SHOW_GLOBAL_VARIABLES = 'SHOW GLOBAL VARIABLES';
 /** The only statement that shows the variables' defaults. Its current values are the session's, not the global ones. */
 export const SHOW_VERBOSE_VARIABLES = 'SHOW VERBOSE VARIABLES';
@@ -18,7 +16,7 @@ export const SHOW_VERBOSE_VARIABLES = 'SHOW VERBOSE VARIABLES';
  * Returns true if a global value is the default, by its row of SHOW VERBOSE VARIABLES. Comparing texts is not enough:
  * the default of sql_mode is shown as a number, and its value as a list of words.
  */
-export const isVariableDefault = ({ Value, Default_value, Is_changed }: SqlRow, value: string): boolean =>
+const isVariableDefault = ({ Value, Default_value, Is_changed }: SqlRow, value: string): boolean =>
   value === Default_value || (value === Value && Is_changed === '0');
 
 /** Parses the answers to SHOW GLOBAL and SHOW VERBOSE VARIABLES. @returns variables by their names in lower case */
@@ -36,8 +34,10 @@ export function parseGlobalVariables(
   );
 }
 
-export async function readGlobalVariables(sql: SqlConnection): Promise<ReadonlyMap<string, GlobalVariable>> {
-  await sql.query(SHOW_HIDDEN_VARIABLES);
+/** Returns all global variables. The sessions of this program also show hidden ones, such as exec_mem_limit. */
+export async function readGlobalVariables(
+  sql: Pick<SqlConnection, 'query'>,
+): Promise<ReadonlyMap<string, GlobalVariable>> {
   return parseGlobalVariables(await sql.query(SHOW_GLOBAL_VARIABLES), await sql.query(SHOW_VERBOSE_VARIABLES));
 }
 

@@ -113,7 +113,8 @@ export async function readLoginSettings(sql: Session, users: readonly SqlUser[])
 async function rolesAtLogin(sql: Session, user: UserName): Promise<string[] | null> {
   try {
     await sql.query(`EXECUTE AS ${userIdentitySql(user)} WITH NO REVERT`);
-    const [{ who, roles = '' } = {}] = await sql.query('SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles');
+    // Without CONCAT, releases before March 2026 put the roles into both columns.
+    const [{ who, roles = '' } = {}] = await sql.query('SELECT CONCAT(CURRENT_USER()) AS who, CURRENT_ROLE() AS roles');
     // Check that the session still runs as the impersonated user. After a reconnect between the two statements, the
     // roles would be those of this program's own SQL user.
     return who === userIdentitySql(user) ? roles.split(/, */) : null;

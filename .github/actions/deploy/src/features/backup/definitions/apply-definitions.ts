@@ -1,5 +1,6 @@
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { listDatabases, readExistingTables } from '../../../remote/starrocks/databases.ts';
+import { readGlobalVariables, setGlobalStatement } from '../../../remote/starrocks/global-variables.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
@@ -13,26 +14,24 @@ import {
   readLoginSettings,
   userAndRoleChanges,
 } from './accounts.ts';
-import {
-  type ClusterDefinitions,
-  createSqlErrorCollector,
-  listObjectsNeedingManualRestore,
-  type UnreadableDefinition,
-  unreadableDefinitionText,
-} from './definitions.ts';
+import { type ClusterDefinitions, unreadableDefinitionText } from './definitions.ts';
 import { type Gain, gainSentences } from './gained-rights.ts';
 import { userIdentitySql } from './grants.ts';
+import { quotaChanges, sqlBlacklistChanges } from './limits.ts';
+import { listNameOnlyObjects } from './name-only-objects.ts';
 import { readResourceGroups, resourceGroupChanges } from './resource-groups.ts';
 import { recreateRoutineLoadInstructions } from './routine-loads.ts';
 import {
+  createSqlErrorCollector,
   executeSqlChangesWithRetry,
   type Queryable,
   rejectedSqlChangeMessage,
   type Session,
   type SqlChange,
+  type UnreadableDefinition,
 } from './sql-changes.ts';
 import { readTableSettings, tableSettingChanges } from './tables-and-views.ts';
-import { readGlobalVariableValues, setGlobalVariableChanges } from './variables.ts';
+
 import { createViewSqlChange, viewLabel } from './views.ts';
 
 interface TargetCluster {
@@ -58,8 +57,14 @@ const presentAccounts = async ({ accounts }: ClusterDefinitions, sql: Queryable)
  * on earlier ones: for example, materialized views need the global time zone variable.
  */
 const KINDS: Readonly<Record<string, FindChanges>> = {
-  'global variables': async ({ variables }, { sql }) =>
-    setGlobalVariableChanges(variables, await readGlobalVariableValues(sql)),
+  'global variables': async ({ variables }, { sql }) => {
+    const present = await readGlobalVariables(sql);
+    return Object.entries(variables).map(([name, value]) => ({
+      what: `the global variable ${name} = ${value}`,
+      statements: present.get(name.toLowerCase())?.value === value ? [] : [setGlobalStatement(name, value)],
+      ...(/^activate_all_roles_on_login$/i.test(name) && value !== 'false' && { gain: ALL_ROLES_AT_LOGIN }),
+    }));
+  },
   databases: async ({ databases }, { sql }) => {
     const present = await listDatabases(sql);
     return databases.map(name => ({
@@ -75,7 +80,7 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
     if (views.length === 0) return [];
     // Creating a view changes the session, which must not affect what is read here and afterwards.
     sql.close();
-    const [present, globals] = [await readExistingTables(sql), await readGlobalVariableValues(sql)];
+    const [present, globals] = [await readExistingTables(sql), await readGlobalVariables(sql)];
     return views.map(view =>
       present.get(view.database)?.has(view.table)
         ? { what: viewLabel(view), statements: [] }
@@ -88,7 +93,13 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
     const users = (await presentAccounts(wanted, sql)).users.filter(user => names.has(userIdentitySql(user)));
     return loginSettingChanges(wanted.habits, await readLoginSettings(sql, users));
   },
+  'objects that only a person can create': (wanted, { sql }) => manualSteps(wanted, sql),
+  // These two come last, because they may refuse the statements of the others.
+  quotas: ({ quotas = [] }, { sql }) => quotaChanges(quotas, sql),
+  'patterns of the SQL blacklist': ({ blacklist = [] }, { sql }) => sqlBlacklistChanges(blacklist, sql),
 };
+
+const ALL_ROLES_AT_LOGIN: Gain = { verb: 'give', to: 'every user', what: 'all their roles at each login' };
 
 async function settingChanges({ tables }: ClusterDefinitions, { sql, backends }: TargetCluster): Promise<SqlChange[]> {
   const changes: SqlChange[] = [];
@@ -121,16 +132,11 @@ export async function describeGains(wanted: ClusterDefinitions, into: TargetClus
   ];
 }
 
-export const openResult = (
-  kind: 'not-compared' | 'differs' | 'left-out',
-  name: string,
-  message: string,
-): ItemResult => ({
-  item: 'definition',
-  kind,
-  name,
-  message,
-});
+type OpenKind = 'not-compared' | 'differs' | 'left-out';
+
+export function openResult(kind: OpenKind, name: string, message: string): ItemResult {
+  return { item: 'definition', kind, name, message };
+}
 
 type Outcome = ItemResult & { readonly gain?: Gain | undefined };
 
@@ -148,8 +154,7 @@ export async function applyDefinitions(
     doing(`restoring ${kind}`);
     outcomes.push(await applyAndVerify(into.sql, kind, () => compare(wanted, into)));
   }
-  const manual = await manualSteps(wanted, into.sql);
-  return [...withGainsNamed(outcomes.flat(), into), ...fewerReplicas(wanted, into.backends), ...manual];
+  return [...withGainsNamed(outcomes.flat(), into), ...fewerReplicas(wanted, into.backends)];
 }
 
 async function applyAndVerify(sql: Queryable, kind: string, compare: () => Promise<SqlChange[]>): Promise<Outcome[]> {
@@ -177,18 +182,9 @@ async function applyAndVerify(sql: Queryable, kind: string, compare: () => Promi
 
 /** Puts each new user, role and right into the message of its result. A user who needs a new password differs. */
 function withGainsNamed(outcomes: readonly Outcome[], { isResumed }: TargetCluster): ItemResult[] {
-  const gainsOf = (isMeant: (kind: Outcome['kind']) => boolean) =>
-    outcomes.flatMap(one => (isMeant(one.kind) && one.gain) || []);
-  const sentences = new Map([
-    ...gainSentences(
-      gainsOf(kind => kind !== 'present'),
-      'done',
-    ),
-    ...gainSentences(
-      gainsOf(kind => kind === 'present' && isResumed),
-      'earlier',
-    ),
-  ]);
+  const done = outcomes.flatMap(({ kind, gain }) => (kind !== 'present' && gain) || []);
+  const earlier = outcomes.flatMap(({ kind, gain }) => (kind === 'present' && isResumed && gain) || []);
+  const sentences = new Map([...gainSentences(done, 'done'), ...gainSentences(earlier, 'earlier')]);
   return outcomes.map(({ gain, ...result }) => {
     const sentence = gain && sentences.get(gain);
     if (sentence === undefined || 'problem' in result) return result;
@@ -205,16 +201,15 @@ function fewerReplicas({ tables }: ClusterDefinitions, backends: number): ItemRe
 }
 
 /** Returns the definitions that a person has to create. */
-async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<ItemResult[]> {
+async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<SqlChange[]> {
   const { accounts, habits, databases, loads, notKept, untold } = wanted;
   const unread: UnreadableDefinition[] = [];
-  const there =
-    notKept.length === 0 ? [] : await listObjectsNeedingManualRestore(sql, databases, createSqlErrorCollector(unread));
-  const doubt = unread.map(({ what, why }) => ` The cluster may have it, but gave no ${what}: ${why}.`)[0] ?? '';
+  const there = notKept.length === 0 ? [] : await listNameOnlyObjects(sql, databases, createSqlErrorCollector(unread));
+  const doubt = unread.map(({ what, why }) => ` StarRocks gave no ${what}, so it may exist: ${why}.`)[0] ?? '';
   const inactive = accounts.users.filter(user =>
     habits.some(one => one.defaultRoles === null && userIdentitySql(one.user) === userIdentitySql(user)),
   );
-  const leftOut = (name: string, message: string): ItemResult => openResult('left-out', name, message);
+  const leftOut = (what: string, why: string): SqlChange => ({ what, statements: [], leftOut: why });
   return [
     ...untold.map(one => leftOut(`the ${one.what}`, unreadableDefinitionText(one))),
     ...inactive.map(user =>
@@ -227,11 +222,10 @@ async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<
     ...accounts.otherRights
       .map(text => text.replace(/[;#\\\n]|--|\/\*/g, '?'))
       .map(text => leftOut(text, `This right did not come back: ${text}.`)),
-    ...notKept.map(
-      ({ what }): ItemResult =>
-        there.some(one => one.what === what)
-          ? { item: 'definition', kind: 'present', name: what }
-          : leftOut(what, `The backup has only the name of ${what}. Create it again.${doubt}`),
+    ...notKept.map(({ what }) =>
+      there.some(one => one.what === what)
+        ? { what, statements: [] }
+        : leftOut(what, `The backup has only the name of ${what}. Create it again.${doubt}`),
     ),
     ...loads.map(load =>
       leftOut(`the routine load ${load.database}.${load.name}`, recreateRoutineLoadInstructions(load)),

@@ -22,8 +22,9 @@ const login = either({ enum: ['open', 'password'] }, record({ plugin: text, as: 
 const on = record({ kind: text }, { database: text, name: text, takes: text, user });
 const to = { oneOf: [record({ role: text }), { ...record({ user }), maxProperties: 1 }] };
 const job = either(none, record({ clauses: text, properties, kafka: properties }));
+const quota = record({ database: text, kind: { enum: ['DATA', 'REPLICA'] }, limit: { ...text, pattern: '^\\d+B?$' } });
 
-const SCHEMA = record({
+const REQUIRED = {
   accounts: record({
     roles: list(record({ name: text, comment: text, roles: names })),
     users: list(record({ ...userName, login, roles: names })),
@@ -39,12 +40,12 @@ const SCHEMA = record({
   loads: list(record({ ...table, name: text, state: text, progress: properties, job })),
   notKept: list(record({ what: text }, { database: text })),
   untold: list(record({ what: text, why: text }, { database: text })),
-});
+};
 
 let validate: ValidateFunction<ClusterDefinitions> | undefined;
 
 /** Whether a value has the shape of definitions.json. It may have more keys, as a later release may write them. */
 export function isClusterDefinitions(value: unknown): value is ClusterDefinitions {
-  validate ??= compileSchema<ClusterDefinitions>(SCHEMA);
+  validate ??= compileSchema<ClusterDefinitions>(record(REQUIRED, { quotas: list(quota), blacklist: names }));
   return validate(value);
 }

@@ -1,87 +1,71 @@
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { listUserDatabases } from '../../../remote/starrocks/databases.ts';
-import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import { readGlobalVariables } from '../../../remote/starrocks/global-variables.ts';
 import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
-import { type Grant, isGrantOnTable } from './grants.ts';
+import { type Grant, isGrantOnTable, userIdentitySql } from './grants.ts';
+import { type Quota, readQuotas, readSqlBlacklist } from './limits.ts';
+import { listNameOnlyObjects } from './name-only-objects.ts';
 import { filterClassifiersByDatabase, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
 import { type RoutineLoad, readRoutineLoads } from './routine-loads.ts';
-import { isSqlRefusal, type Queryable, sqlRefusalReason } from './sql-changes.ts';
+import {
+  type Attempt,
+  createSqlErrorCollector,
+  type Queryable,
+  type Session,
+  type Subject,
+  type UnreadableDefinition,
+} from './sql-changes.ts';
 import { readTableSettings, showCreateTable, type TableName, type TableSettings } from './tables-and-views.ts';
-import { type GlobalVariables, readGlobalVariableValues, readNonDefaultVariables } from './variables.ts';
+
 import { type ViewDefinition, viewWithoutSecrets } from './views.ts';
 
-/**
- * The users, grants, views and settings of a cluster. A backup stores them itself, because StarRocks' snapshots omit
- * them.
- */
+/** The content of definitions.json: the users, grants, views and settings that StarRocks' snapshots omit. */
 export interface ClusterDefinitions {
   readonly accounts: Accounts;
   readonly habits: readonly LoginSettings[];
   readonly groups: readonly ResourceGroup[];
-  readonly variables: GlobalVariables;
+  /** Only those that differ from their defaults: all others get the defaults of the release that restores. */
+  readonly variables: Readonly<Record<string, string>>;
   /** The names of the databases, including those without data. */
   readonly databases: readonly string[];
   readonly tables: readonly TableSettings[];
   /** The views, materialized views and external tables, the oldest first. */
   readonly views: readonly ViewDefinition[];
   readonly loads: readonly RoutineLoad[];
-  readonly notKept: readonly NameOnlyObject[];
+  readonly notKept: readonly Subject[];
   readonly untold: readonly UnreadableDefinition[];
-}
-
-/** A user list, view or other definition that is missing from a backup because StarRocks refused to show it. */
-export interface UnreadableDefinition extends NameOnlyObject {
-  readonly why: string;
+  /** Release 0.4.0 wrote neither of these two. */
+  readonly quotas?: readonly Quota[];
+  readonly blacklist?: readonly string[];
 }
 
 export const unreadableDefinitionText = ({ what, why }: UnreadableDefinition): string =>
   `The backup has no ${what}: ${why}.`;
 
-/** A function that runs `read`, and returns `otherwise` instead of throwing if StarRocks rejects the SQL. */
-type Attempt = <T>(about: NameOnlyObject, otherwise: T, read: () => Promise<T>) => Promise<T>;
-
-/**
- * Returns a function that runs a read and, if StarRocks refuses it, records the refusal instead of throwing.
- * @param untold the list to which refusals are appended
- */
-export const createSqlErrorCollector =
-  (untold: UnreadableDefinition[]): Attempt =>
-  (about, otherwise, read) =>
-    read().catch(error => {
-      if (!isSqlRefusal(error)) throw error;
-      // An object that no longer exists was dropped during the backup, so do not report it as unreadable.
-      const isGone = about.database !== undefined && error.fault === 'does-not-exist';
-      if (!isGone) untold.push({ ...about, why: sqlRefusalReason(error) });
-      return otherwise;
-    });
-
-/**
- * Reads the users, grants, views and settings that StarRocks' snapshots omit. Closes the session of `sql` several
- * times, so nothing else may use it meanwhile.
- */
-export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>): Promise<ClusterDefinitions> {
+/** Reads all definitions. Closes the session of `sql` several times, so nothing else may use it meanwhile. */
+export async function readDefinitions(sql: Session): Promise<ClusterDefinitions> {
   const untold: UnreadableDefinition[] = [];
   const attempt = createSqlErrorCollector(untold);
+  const globals = await attempt({ what: 'global variables' }, null, () => readGlobalVariables(sql));
+  const changed = [...(globals ?? [])].filter(([, { isDefault }]) => !isDefault);
+  const variables = Object.fromEntries(changed.map(([name, { value }]) => [name, value]));
   const accounts = await attempt({ what: 'users, roles and grants' }, NO_ACCOUNTS, () => readAccounts(sql));
-  const habits = await attempt({ what: 'properties of users' }, [], () => readLoginSettings(sql, accounts.users));
+  const logins = await attempt({ what: 'properties of users' }, [], () => readLoginSettings(sql, accounts.users));
+  // With this variable every session has all roles active, so default roles can neither be read, nor do they matter.
+  const hasAllRoles = variables['activate_all_roles_on_login'] === 'true';
+  const habits = hasAllRoles ? logins.map(one => ({ ...one, defaultRoles: [] })) : logins;
+  const unknown = habits.flatMap(({ user, defaultRoles }) => (defaultRoles === null ? userIdentitySql(user) : []));
+  const why = `EXECUTE AS, which needs the privilege IMPERSONATE, did not show those of ${unknown.join(', ')}`;
+  if (unknown.length > 0) untold.push({ what: 'default roles', why });
   const groups = await attempt({ what: 'resource groups' }, [], () => readResourceGroups(sql));
-  const variables = await attempt({ what: 'global variables' }, {}, async () =>
-    readNonDefaultVariables(sql, await readGlobalVariableValues(sql)),
-  );
-  const { databases, tables, views } = await readObjects(sql, attempt);
-  const notKept = await listObjectsNeedingManualRestore(sql, databases, attempt);
+  const blacklist = await attempt({ what: 'SQL blacklist' }, [], () => readSqlBlacklist(sql));
+  const objects = await readObjects(sql, attempt);
+  const quotas = (await readQuotas(sql)).filter(({ database }) => objects.databases.includes(database));
+  const notKept = await listNameOnlyObjects(sql, objects.databases, attempt);
   // Read routine loads last, so that their Kafka offsets are recorded as shortly as possible before the data is copied.
   const loads: RoutineLoad[] = [];
-  for (const database of databases)
-    loads.push(
-      ...(await attempt({ what: `routine loads of ${database}`, database }, [], () => readRoutineLoads(sql, database))),
-    );
-  // With `activate_all_roles_on_login`, every session has all roles active, so the users' default roles cannot be read.
-  // Record none in that case.
-  const hasAllRoles = variables['activate_all_roles_on_login'] === 'true';
-  const known = hasAllRoles ? habits.map(one => ({ ...one, defaultRoles: [] })) : habits;
-  return { accounts, habits: known, groups, variables, databases, tables, views, loads, notKept, untold };
+  for (const database of objects.databases) loads.push(...(await readRoutineLoads(sql, database, attempt)));
+  return { accounts, habits, groups, variables, ...objects, loads, notKept, untold, quotas, blacklist };
 }
 
 async function readObjects(
@@ -93,7 +77,7 @@ async function readObjects(
   const views = new Map<number, ViewDefinition>();
   for (const { id, name: database } of await listUserDatabases(sql)) {
     databases.push(database);
-    const about = (table: string): NameOnlyObject => ({ what: `definition of ${database}.${table}`, database });
+    const about = (table: string): Subject => ({ what: `definition of ${database}.${table}`, database });
     const rows = await attempt({ what: `views of ${database}`, database }, [], () =>
       sql.query(showTablesStatement(id)),
     );
@@ -106,64 +90,6 @@ async function readObjects(
   }
   return { databases, tables, views: [...views].toSorted(([a], [b]) => a - b).map(([, view]) => view) };
 }
-
-export async function listObjectsNeedingManualRestore(
-  sql: Queryable,
-  databases: readonly string[],
-  attempt: Attempt,
-): Promise<NameOnlyObject[]> {
-  const found: NameOnlyObject[] = [];
-  for (const [kind, read] of Object.entries(UNRESTORABLE_OBJECT_READERS))
-    found.push(...(await attempt({ what: `list of ${kind}` }, [], () => read(sql))));
-  for (const database of databases) {
-    const about = { what: `list of the functions of ${database}`, database };
-    found.push(...(await attempt(about, [], () => readFunctions(sql, database))));
-  }
-  return found;
-}
-
-/**
- * An object that a backup records only by name, and that a person must recreate: StarRocks hides its secrets, or would
- * start it as soon as it is created.
- */
-interface NameOnlyObject {
-  /** The name in messages, such as `the pipe sales.from_s3`. */
-  readonly what: string;
-  /** Absent if the object belongs to the whole cluster. */
-  readonly database?: string;
-}
-
-/** For each kind of object that a backup records only by name, the function that lists those objects. */
-export const UNRESTORABLE_OBJECT_READERS: Readonly<Record<string, (sql: Queryable) => Promise<NameOnlyObject[]>>> = {
-  'external catalogs': async sql =>
-    (await sql.query('SHOW CATALOGS')).flatMap(({ Catalog: name, Type: type }) =>
-      type === 'Internal' ? [] : { what: `the external catalog ${name}` },
-    ),
-  'global functions': async sql =>
-    (await sql.query('SHOW GLOBAL FUNCTIONS')).map(row => ({ what: `the global function ${Object.values(row)[0]}` })),
-  'scheduled tasks': async sql =>
-    (await sql.query('SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema.tasks')).flatMap(
-      ({ TASK_NAME: name = '', SCHEDULE: schedule = '', DATABASE: database = '' }) =>
-        // Skip tasks that are not periodic, and tasks of materialized views, which create their own.
-        !schedule.startsWith('PERIODICAL') || /^mv-\d+$/.test(name)
-          ? []
-          : { what: `the task ${name} (${schedule})`, ...(database !== '' && { database }) },
-    ),
-  pipes: async sql =>
-    (await sql.query('SELECT DATABASE_NAME, PIPE_NAME FROM information_schema.pipes')).map(
-      ({ DATABASE_NAME: database = '', PIPE_NAME: name }) => ({ what: `the pipe ${database}.${name}`, database }),
-    ),
-};
-
-/**
- * Lists the names of a database's functions, so that a restore can report missing ones. StarRocks restores functions
- * only from 3.4 on, and only with the snapshot of a whole database.
- */
-const readFunctions = async (sql: Queryable, database: string): Promise<NameOnlyObject[]> =>
-  (await sql.query(`SHOW FUNCTIONS FROM ${sqlName(database)}`)).map(row => ({
-    what: `the function ${database}.${Object.values(row)[0]}`,
-    database,
-  }));
 
 /** Returns the cluster-wide definitions and those of the wanted databases. */
 export function definitionsOfCluster(
@@ -181,6 +107,7 @@ export function definitionsOfCluster(
     loads: all.loads.filter(isIn),
     notKept: all.notKept.filter(isIn),
     untold: all.untold.filter(isIn),
+    quotas: all.quotas?.filter(isIn) ?? [],
   };
 }
 
@@ -209,7 +136,9 @@ export function definitionsOfDatabase(all: ClusterDefinitions, name: string): Cl
     ...own,
     habits: [],
     variables: {},
+    blacklist: [],
     groups,
+    untold: own.untold.filter(one => one.database === name || /grants|resource groups|tasks|pipes/.test(one.what)),
     notKept: own.notKept.filter(({ database }) => database === name),
     accounts: { ...NO_ACCOUNTS, otherRights, grants: own.accounts.grants.filter(({ on }) => on.database === name) },
   };

@@ -18,7 +18,14 @@ export function parseLegacyScript(script: string): ClusterDefinitions {
     ...parseAccounts(lines),
     ...objects,
     groups: captures(lines, /^CREATE RESOURCE GROUP IF NOT EXISTS `(.+?)` TO \((.*?)\) WITH (.*)/).map(parseGroup),
-    untold: [...lines.filter(line => !known.test(line)).map(strangeStatement), ...objects.untold],
+    untold: [
+      ...captures(script.split('\n'), /^-- (.+): (StarRocks did not tell them)$/).map(([what = '', why = '']) => ({
+        what,
+        why,
+      })),
+      ...lines.filter(line => !known.test(line)).map(strangeStatement),
+      ...objects.untold,
+    ],
   };
 }
 
@@ -56,7 +63,7 @@ function parseAccounts(lines: readonly string[]): Pick<ClusterDefinitions, 'acco
       roles: roles.map(name => ({ name, comment: '', roles: rolesOf(name) })),
       users,
       grants: rights.flatMap(({ grants }) => grants),
-      otherRights: rights.flatMap(({ others }) => others),
+      otherRights: [...rights.flatMap(({ others }) => others), ...captures(lines, /^-- (In the catalog .*)/).flat()],
     },
     habits: users
       .filter(user => lines.includes(`SET DEFAULT ROLE ALL TO ${userIdentitySql(user)}`))

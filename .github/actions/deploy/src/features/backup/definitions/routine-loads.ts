@@ -1,6 +1,6 @@
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { sqlTokens } from '../../../remote/starrocks/split-statements.ts';
-import { isSqlRefusal, type Queryable } from './sql-changes.ts';
+import type { Attempt, Queryable } from './sql-changes.ts';
 import type { TableName } from './tables-and-views.ts';
 
 type Properties = Readonly<Record<string, string>>;
@@ -26,25 +26,22 @@ interface Job {
   readonly kafka: Properties;
 }
 
-export async function readRoutineLoads(sql: Queryable, database: string): Promise<RoutineLoad[]> {
+export async function readRoutineLoads(sql: Queryable, database: string, attempt: Attempt): Promise<RoutineLoad[]> {
   const loads: RoutineLoad[] = [];
-  for (const row of await sql.query(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`)) {
+  const list = () => sql.query(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`);
+  for (const row of await attempt({ what: `routine loads of ${database}`, database }, [], list)) {
     const { Name: name = '', TableName: table = '', State: state = '', Progress: progress = '' } = row;
-    const offsets = [...progress.matchAll(/"([^"]+)":"?([^",}]+)/g)].map(([, partition, offset]) => [
-      partition,
-      offset,
-    ]);
+    const offsets = [...progress.matchAll(/"([^"]+)":"?([^",}]+)/g)].map(match => match.slice(1));
     const load = { database, table, name };
-    loads.push({ ...load, state, progress: Object.fromEntries(offsets), job: await readJob(sql, load) });
+    const about = { what: `definition of the routine load ${database}.${name}`, database };
+    const job = row['DataSourceType'] === 'PULSAR' ? null : await attempt(about, null, () => readJob(sql, load));
+    loads.push({ ...load, state, progress: Object.fromEntries(offsets), job });
   }
   return loads;
 }
 
 async function readJob(sql: Queryable, { database, table, name }: TableName & { name: string }): Promise<Job | null> {
-  const rows = await sql.query(`SHOW CREATE ROUTINE LOAD ${sqlName(database, name)}`).catch(error => {
-    if (!isSqlRefusal(error)) throw error;
-    return [];
-  });
+  const rows = await sql.query(`SHOW CREATE ROUTINE LOAD ${sqlName(database, name)}`);
   const [, text = ''] = Object.values(rows[0] ?? {});
   const rest = text.slice(text.indexOf(` on ${table}`) + ` on ${table}`.length);
   const [, clauses, properties = '', kafka = ''] = /^,?(.*)\nPROPERTIES\n(.*)\nFROM KAFKA\n(.*)$/s.exec(rest) ?? [];
@@ -66,7 +63,7 @@ function areContained(clauses: string): boolean {
   return tokens.at(-1) === '.' && !tokens.some(one => /^(--|\/\*|\$\$|[;#\\]|(PROPERTIES|FROM|SELECT)$)/i.test(one));
 }
 
-/** Parses a job's properties line by line. Each is on its own line, and StarRocks escapes nothing in a value. */
+/** Parses a job's properties line by line. Each is on its own line, and its value stays as StarRocks shows it. */
 function pairsIn(text: string): Properties {
   const pairs = [...text.matchAll(/^"([^"]+)"="(.*?)"(?=,\n"|\n\))/gms)].map(([, key = '', value = '']) => {
     // Turn a character code back into its character: StarRocks shows `enclose` and `escape` as numbers, and CREATE
@@ -75,6 +72,12 @@ function pairsIn(text: string): Properties {
     return [key, isByte ? String.fromCharCode(Number(value)).replace('\0', '') : value];
   });
   return Object.fromEntries(pairs.filter(([, value]) => value !== ''));
+}
+
+/** Since July 2026, StarRocks escapes `\` and `"` in three properties. A bare `"` marks the text of an older release. */
+function unescaped([key, value]: [string, string]): [string, string] {
+  const isEscaped = /^(jsonpaths|json_root|merge_condition)$/.test(key) && /^([^"\\]|\\["\\])*$/.test(value);
+  return [key, isEscaped ? value.replace(/\\(.)/g, '$1') : value];
 }
 
 /** Returns the Kafka offset that follows the last loaded one, at which a new job continues (KafkaProgress.java). */
@@ -92,7 +95,8 @@ export function recreateRoutineLoadInstructions({ database, table, name, state, 
     kafka_offsets: Object.values(progress).map(nextOffset).join(','),
   };
   const clauses = job.clauses === '' ? '' : ` ${job.clauses.replaceAll(',\n', ', ')}`;
-  const statement = `CREATE ROUTINE LOAD ${sqlName(database, name)} ON ${sqlName(table)}${clauses} PROPERTIES (${propertyList(job.properties)}) FROM KAFKA (${propertyList({ ...withoutSecrets(job.kafka), ...offsets })});`;
+  const properties = Object.fromEntries(Object.entries(job.properties).map(unescaped));
+  const statement = `CREATE ROUTINE LOAD ${sqlName(database, name)} ON ${sqlName(table)}${clauses} PROPERTIES (${propertyList(properties)}) FROM KAFKA (${propertyList({ ...withoutSecrets(job.kafka), ...offsets })});`;
   const secrets = /\*{3}/.test(statement) ? ', with its secrets in place of the asterisks' : '';
   const from =
     offsets === false

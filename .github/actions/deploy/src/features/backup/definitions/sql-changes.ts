@@ -51,8 +51,35 @@ export async function executeSqlChangesWithRetry(
 export const isSqlRefusal = (error: unknown): error is SqlFailure =>
   error instanceof SqlFailure && !isTransientFault(error.fault);
 
-export const sqlRefusalReason = ({ message }: SqlFailure): string =>
+const sqlRefusalReason = ({ message }: SqlFailure): string =>
   bareStarRocksErrorText(message).replace(/^Getting analyzing error.*?Detail message: /s, '');
 
 export const rejectedSqlChangeMessage = ({ what, why }: RejectedSqlChange): string =>
   `StarRocks refused ${what}: ${why}.`;
+
+export interface Subject {
+  /** The name in messages, such as `the pipe sales.from_s3`. */
+  readonly what: string;
+  /** Absent if it belongs to the whole cluster. */
+  readonly database?: string;
+}
+
+/** Something that StarRocks refused to show. `what` stays the same from one backup to the next. */
+export interface UnreadableDefinition extends Subject {
+  readonly why: string;
+}
+
+/** Runs `read`, and returns `otherwise` if StarRocks refuses it. */
+export type Attempt = <T>(about: Subject, otherwise: T, read: () => Promise<T>) => Promise<T>;
+
+/** @param untold the list to which the refusals are appended */
+export const createSqlErrorCollector =
+  (untold: UnreadableDefinition[]): Attempt =>
+  (about, otherwise, read) =>
+    read().catch(error => {
+      if (!isSqlRefusal(error)) throw error;
+      // An object that no longer exists was dropped during the backup, so do not report it as unreadable.
+      const isGone = about.database !== undefined && error.fault === 'does-not-exist';
+      if (!isGone) untold.push({ ...about, why: sqlRefusalReason(error) });
+      return otherwise;
+    });

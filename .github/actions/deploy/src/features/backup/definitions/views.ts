@@ -81,7 +81,7 @@ function setsKeyTwice(tokens: readonly string[]): boolean {
 export function createViewSqlChange(
   view: ViewDefinition,
   backends: number,
-  globals: Readonly<Record<string, string>>,
+  globals: ReadonlyMap<string, { readonly value: string }>,
 ): SqlChange {
   const what = viewLabel(view);
   const leftOut = (why: string): SqlChange => ({ what, statements: [], leftOut: `${why} Create it again.` });
@@ -89,10 +89,10 @@ export function createViewSqlChange(
   if (flaw !== null) return leftOut(`The definition of ${what} ${flaw}, so it was not run.`);
   if (mayHoldSecrets(view) && /"password" = ""|=\s*["'][^"'\n]*\*{3}|:\*{6}@/.test(view.text))
     return leftOut(`The backup has no password of ${what}.`);
-  const { sql_mode: mode = 'ONLY_FULL_GROUP_BY', time_zone: zone = 'UTC' } = globals;
+  const global = (name: string): string => sqlLiteral(globals.get(name)?.value ?? '');
   const text = view.text
     .replace(/;\s*$/, '')
     .replace(/(?<=^"replication_num" = ")\d+/m, replicas => String(Math.min(Number(replicas), backends)));
-  const set = `SET sql_mode = ${sqlLiteral(mode)}, time_zone = ${sqlLiteral(zone)}`;
+  const set = `SET sql_mode = ${global('sql_mode')}, time_zone = ${global('time_zone')}`;
   return { what, statements: [`USE ${sqlName(view.database)}`, set, text] };
 }
