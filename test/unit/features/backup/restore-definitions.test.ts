@@ -378,6 +378,11 @@ describe('definitions.json', () => {
     expect(sent(/^GRANT/)).toHaveLength(7);
   });
 
+  it('has no key of a view on FILES()', async () => {
+    catalog.sql('CREATE VIEW hr.v AS SELECT id FROM hr.people, FILES("aws.s3.secret_key" = "sesame")');
+    expect(await backUp()).toMatch(/secret_key.{7}\*{6}(?!.*sesame)/);
+  });
+
   it('keeps the statement of a task to itself, which release 0.4.0 wrote into it', async () => {
     const what = `the task t (PERIODICAL START(2026-12-26T12:11:10) EVERY(1 DAYS): INSERT INTO a SELECT * FROM FILES("k" = "sesame"))`;
     const saved = JSON.stringify({ ...JSON.parse(await backUp()), notKept: [{ what }] });
@@ -491,6 +496,13 @@ FROM KAFKA
     expect(openOf(results)).toContainEqual(
       expect.stringMatching(/not run|refused GRANT SELECT ON TABLE `sales`.`orders TO/),
     );
+  });
+
+  it('names the statements that a stray quote has swallowed', async () => {
+    const more =
+      '\n-- views of hr\n\nCREATE DATABASE IF NOT EXISTS `hr`;\n\nUSE `hr`;\n\nCREATE VIEW `v` (`a`) AS SELECT 1;\n';
+    const results = await restore(parseSavedDefinitions(1, TEXT.replace('"orders"', '"ord"ers"') + more));
+    expect(openOf(results)).toContainEqual(expect.stringContaining('the text at "CREATE VIEW `v`"'));
   });
 
   it.each([

@@ -16,7 +16,6 @@ import {
   type UnreadableDefinition,
 } from './sql-changes.ts';
 import { readTableSettings, showCreateTable, type TableName, type TableSettings } from './tables-and-views.ts';
-
 import { type ViewDefinition, viewWithoutSecrets } from './views.ts';
 
 /** The content of definitions.json: the users, grants, views and settings that StarRocks' snapshots omit. */

@@ -3,6 +3,8 @@ import { LOCKED_PASSWORD_HASH, type SqlUser } from './accounts.ts';
 import { type ClusterDefinitions, NO_DEFINITIONS } from './definitions.ts';
 import { type Grantee, parseGrantRows, parseUserName, userIdentitySql } from './grants.ts';
 import { propertiesOf, type ResourceGroup } from './resource-groups.ts';
+import type { RoutineLoad } from './routine-loads.ts';
+import type { ViewDefinition } from './views.ts';
 
 /**
  * Reads definitions.sql of a backup of format 1 into data, so that none of it is sent as it is: the script holds what
@@ -12,35 +14,25 @@ export function parseLegacyScript(script: string): ClusterDefinitions {
   const at = `${script}\n-- views of `.indexOf('\n-- views of ');
   const lines = script.slice(0, at).split(/;?\n/);
   const known = /^(--|$|CREATE (ROLE|USER|RESOURCE GROUP) IF NOT EXISTS |GRANT |SET DEFAULT ROLE ALL TO )/;
-  const objects = parseObjects(script.slice(at));
-  return {
-    ...NO_DEFINITIONS,
-    ...parseAccounts(lines),
-    ...objects,
-    groups: captures(lines, /^CREATE RESOURCE GROUP IF NOT EXISTS `(.+?)` TO \((.*?)\) WITH (.*)/).map(parseGroup),
-    untold: [
-      ...captures(script.split('\n'), /^-- (.+): (StarRocks did not tell them)$/).map(([what = '', why = '']) => ({
-        what,
-        why,
-      })),
-      ...lines.filter(line => !known.test(line)).map(strangeStatement),
-      ...objects.untold,
-    ],
-  };
+  const { strange, ...objects } = parseObjects(script.slice(at));
+  const groups = captures(lines, /^CREATE RESOURCE GROUP IF NOT EXISTS `(.+?)` TO \((.*?)\) WITH (.*)/).map(parseGroup);
+  const refused = captures(script.split('\n'), /^-- (.+): StarRocks did not tell them$/);
+  const untold = [
+    ...refused.map(([what = '']) => ({ what, why: 'StarRocks did not tell them' })),
+    // Name only the first words, because the rest may hold a secret.
+    ...[...lines.filter(line => !known.test(line)), ...strange].map(text => ({
+      what: `readable form of the text at "${/^[\w `.]{0,60}/.exec(text)?.[0].trim()}"`,
+      why: 'a name or a value in it has broken the script, so it was not run',
+    })),
+  ];
+  return { ...NO_DEFINITIONS, ...parseAccounts(lines), ...objects, groups, untold };
 }
 
 const captures = (texts: readonly string[], form: RegExp): string[][] =>
   texts.flatMap(text => (form.test(text) ? [form.exec(text)?.slice(1) ?? []] : []));
 
-/** Names only the first words, because the rest may hold a secret. */
-const strangeStatement = (text: string) => ({
-  what: `usable form of \`${/^[\w ]{0,60}/.exec(text)?.[0].trim()}\``,
-  why: 'release 0.3.0 wrote no such statement, so it was not run',
-});
-
-const LITERAL = /'((?:[^'\\]|\\.)*)'/g;
 const literalsIn = (text: string): string[] =>
-  [...text.matchAll(LITERAL)].map(([, value = '']) => value.replace(/\\(.)/g, '$1'));
+  [...text.matchAll(/'((?:[^'\\]|\\.)*)'/g)].map(([, value = '']) => value.replace(/\\(.)/g, '$1'));
 
 function parseAccounts(lines: readonly string[]): Pick<ClusterDefinitions, 'accounts' | 'habits'> {
   const given = captures(lines, /^(GRANT .* TO (?:ROLE '?(\w+)'?|(?:USER )?(\S+))(?: WITH GRANT OPTION)?|GRANT .*)$/);
@@ -80,29 +72,24 @@ function parseGroup([name = '', rules = '', settings = '']: readonly string[]): 
   return { name, classifiers, properties: propertiesOf(Object.fromEntries(pairs)) };
 }
 
-function parseObjects(script: string): Pick<ClusterDefinitions, 'databases' | 'views' | 'loads' | 'untold'> {
+function parseObjects(
+  script: string,
+): Pick<ClusterDefinitions, 'databases' | 'views' | 'loads'> & { strange: string[] } {
   // The script has an empty line after each of these statements. Any other semicolon has come out of a name.
   const ends = sqlTokens(script).filter(({ text, index }) => text === ';' && /^;\n(\n|$)/.test(script.slice(index)));
-  const starts = [0, ...ends.map(({ index }) => index + 1)];
-  let found = NO_DEFINITIONS;
-  for (const [at, start] of starts.entries()) {
+  const [databases, views, loads, strange]: [string[], ViewDefinition[], RoutineLoad[], string[]] = [[], [], [], []];
+  for (const [at, start] of [0, ...ends.map(({ index }) => index + 1)].entries()) {
     const text = script.slice(start, ends[at]?.index).replace(/^(--.*|\s)+/, '');
-    const database = found.databases.at(-1) ?? '';
+    const database = databases.at(-1) ?? '';
     const [, used] = /^USE `([^`]+)`$/.exec(text) ?? [];
-    const [, kind, name = ''] = /^CREATE (VIEW|MATERIALIZED VIEW|EXTERNAL TABLE) `([^`]+)`/.exec(text) ?? [];
-    const [, load, table = ''] = /^CREATE ROUTINE LOAD [^.\s]+\.(\S+) on ([^,\n]*)/.exec(text) ?? [];
-    if (used !== undefined) found = { ...found, databases: [...found.databases, used] };
-    else if (kind !== undefined) {
-      const type = kind.endsWith('VIEW') ? kind.replace(' ', '_') : (/\n\) ENGINE=(\w+)/.exec(text)?.[1] ?? '');
-      found = { ...found, views: [...found.views, { database, table: name, type, text }] };
-    } else if (load !== undefined)
-      found = {
-        ...found,
-        loads: [...found.loads, { database, table, name: load, state: '', progress: {}, job: null }],
-      };
-    else if (!/^(CREATE DATABASE IF NOT EXISTS `[^`]+`)?$/.test(text))
-      found = { ...found, untold: [...found.untold, strangeStatement(text)] };
+    const [, kind, view = ''] = /^CREATE (VIEW|MATERIALIZED VIEW|EXTERNAL TABLE) `([^`]+)`/.exec(text) ?? [];
+    const [, name, table = ''] = /^CREATE ROUTINE LOAD [^.\s]+\.(\S+) on ([^,\n]*)/.exec(text) ?? [];
+    if (used !== undefined) databases.push(used);
+    else if (kind !== undefined) views.push({ database, table: view, type: kind.replace(' ', '_'), text });
+    else if (name !== undefined) loads.push({ database, table, name, state: '', progress: {}, job: null });
+    else if (!/^(CREATE DATABASE IF NOT EXISTS `[^`]+`)?$/.test(text)) strange.push(text);
+    // A stray quote has swallowed the statements that follow.
+    strange.push(...text.split(/;\n\n(?:--.*\n\n)*(?=CREATE )/).slice(1));
   }
-  const { databases, views, loads, untold } = found;
-  return { databases, views, loads, untold };
+  return { databases, views, loads, strange };
 }

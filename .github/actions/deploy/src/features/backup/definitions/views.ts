@@ -59,10 +59,10 @@ function flawOf(view: ViewDefinition): string | null {
     // WITH `c` (`a`) AS (…) looks the same, and is harmless outside of comments and strings.
     .filter(at => at === start || !(text.startsWith('AS (', at) && tokens.some(({ index }) => index === at)));
   const head = tokens.filter(({ index }) => isExternal(view) || index < start).map(one => one.text);
-  const isSound = marks.join() === `${start}` && !head.some(one => /^(--|\/\*|#|\$\$)/.test(one));
-  return isSound && !(isExternal(view) && (outermost.length > 1 || setsKeyTwice(head)))
-    ? null
-    : 'has a name or a value that StarRocks would read as SQL';
+  const flaw = 'has a name or a value that StarRocks would read as SQL';
+  if (marks.join() !== `${start}`) return flaw;
+  if (head.some(one => /^(--|\/\*|#|\$\$)/.test(one))) return flaw;
+  return isExternal(view) && (outermost.length > 1 || setsKeyTwice(head)) ? flaw : null;
 }
 
 function setsKeyTwice(tokens: readonly string[]): boolean {
@@ -73,16 +73,14 @@ function setsKeyTwice(tokens: readonly string[]): boolean {
   return pairs.some(([key, value]) => last.get(key) !== value);
 }
 
+type GlobalValues = ReadonlyMap<string, { readonly value: string }>;
+
 /**
  * Returns the change that creates a view, or that says why a restore must not.
  * @param backends how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more
  * @param globals the cluster's global variables, of which the meaning of the view's query depends on two
  */
-export function createViewSqlChange(
-  view: ViewDefinition,
-  backends: number,
-  globals: ReadonlyMap<string, { readonly value: string }>,
-): SqlChange {
+export function createViewSqlChange(view: ViewDefinition, backends: number, globals: GlobalValues): SqlChange {
   const what = viewLabel(view);
   const leftOut = (why: string): SqlChange => ({ what, statements: [], leftOut: `${why} Create it again.` });
   const flaw = flawOf(view);
