@@ -15,19 +15,6 @@ const UNRECORDED: Readonly<Record<string, string>> = {
   'CREATE STORAGE VOLUME … TYPE = … LOCATIONS = (…) COMMENT … PROPERTIES (…)': OBJECT_STORAGE,
   'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots': OBJECT_STORAGE,
   'SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema.tasks': 'recorded only with one more column',
-  'SET sql_mode = …, time_zone = …': 'recorded only as two statements',
-  'ALTER DATABASE … SET … QUOTA …': 'not recorded yet',
-  'SELECT CONCAT(CURRENT_USER()) AS who, CURRENT_ROLE() AS roles': 'not recorded yet',
-  'SHOW ANALYZE JOB': 'not recorded yet',
-  'SHOW BASELINE': 'not recorded yet',
-  'SHOW DATACACHE RULES': 'not recorded yet',
-  'SHOW DICTIONARY': 'not recorded yet',
-  'SHOW FILE FROM …': 'not recorded yet',
-  'SHOW GROUP PROVIDERS': 'not recorded yet',
-  'SHOW RESOURCES': 'not recorded yet',
-  'SHOW SECURITY INTEGRATIONS': 'not recorded yet',
-  'SHOW SQL DIGEST BLACKLIST': 'not recorded yet',
-  'SHOW SQLBLACKLIST': 'not recorded yet',
 };
 
 /** Texts that begin as a statement does, and are parts of messages. */

@@ -8,7 +8,9 @@ import {
   readLoginSettings,
   userAndRoleChanges,
 } from '#deploy/features/backup/definitions/accounts.ts';
+import { readDefinitions } from '#deploy/features/backup/definitions/definitions.ts';
 import { grantStatement, parseGrantRows } from '#deploy/features/backup/definitions/grants.ts';
+import { quotaChanges, sqlBlacklistChanges } from '#deploy/features/backup/definitions/limits.ts';
 import { listNameOnlyObjects } from '#deploy/features/backup/definitions/name-only-objects.ts';
 import { readResourceGroups, resourceGroupChanges } from '#deploy/features/backup/definitions/resource-groups.ts';
 import {
@@ -26,20 +28,24 @@ import { readGlobalVariables } from '#deploy/remote/starrocks/global-variables.t
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
 
-const recorded = readFileSync('test/stand-in/transcripts/4.1/backup/catalog.txt', 'utf8')
-  .split(/^> /m)
-  .slice(1)
-  .map(block => block.replace(/\n\n.*|\n$/s, '').split('\n'));
+const transcript = (name: string): string[][] =>
+  readFileSync(`test/stand-in/transcripts/4.1/backup/${name}.txt`, 'utf8')
+    .split(/^> /m)
+    .slice(1)
+    .map(block => block.replace(/\n\n.*|\n$/s, '').split('\n'));
+
+const [CATALOG, SETTINGS] = [transcript('catalog'), transcript('settings')];
+
+/** catalog.txt has two statements in an earlier form. */
+const earlierForm = (sql: string): string =>
+  sql.replace('CONCAT(CURRENT_USER())', 'CURRENT_USER()').replace('`DATABASE`', '`DATABASE`, DEFINITION');
 
 /** Answers as the real StarRocks did. */
-function real() {
+function real(recorded = CATALOG) {
   let last = 0;
   const query = async (sent: string): Promise<SqlRow[]> => {
-    // The transcript has these two in an earlier form.
-    const statement = sent
-      .replace('CONCAT(CURRENT_USER())', 'CURRENT_USER()')
-      .replace('`DATABASE`', '`DATABASE`, DEFINITION');
-    const from = statement.startsWith('SELECT CURRENT_USER') ? last : 0;
+    const statement = recorded === CATALOG ? earlierForm(sent) : sent;
+    const from = statement.includes('CURRENT_USER') ? last : 0;
     last = recorded.findIndex(([first], at) => at >= from && first === statement);
     const [, head = '', ...lines] = recorded[last] ?? [];
     const columns = head.split('\t');
@@ -53,7 +59,7 @@ function real() {
 const statementsOf = (changes: readonly SqlChange[]): string[] => changes.flatMap(({ statements }) => statements);
 
 /** Returns those that the real StarRocks has not taken. */
-const untried = (statements: readonly string[]): string[] =>
+const untried = (statements: readonly string[], recorded = CATALOG): string[] =>
   statements.filter(
     one => !recorded.some(([first, answer]) => first === one.replaceAll('\n', '\\n') && answer === undefined),
   );
@@ -118,13 +124,60 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
   });
 });
 
-it('keeps the global values of variables that were set, and not those of its own session', async () => {
-  const changed = [...(await readGlobalVariables(real()))].filter(([, { isDefault }]) => !isDefault);
-  expect(Object.fromEntries(changed.map(([name, { value }]) => [name, value]))).toMatchObject({
-    enable_profile: 'true',
-    query_timeout: '778',
-    time_zone: 'Europe/Berlin',
-    sql_mode: 'ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT',
+describe('a backup of a real StarRocks', () => {
+  it('keeps the global values of variables that were set, also hidden ones, and not those of its own session', async () => {
+    expect((await readDefinitions(real(SETTINGS))).variables).toEqual({
+      enable_adaptive_sink_dop: 'false',
+      exec_mem_limit: '3000000000',
+      query_queue_concurrency_limit: '50',
+      query_timeout: '778',
+      sql_mode: 'PIPES_AS_CONCAT',
+      sql_select_limit: '1',
+      time_zone: 'Europe/Berlin',
+    });
+  });
+
+  it('has quotas and a blacklist that StarRocks takes again', async () => {
+    const { quotas = [], blacklist = [] } = await readDefinitions(real(SETTINGS));
+    const empty = { query: async () => [] };
+    const statements = statementsOf([
+      ...(await quotaChanges(quotas, empty)),
+      ...(await sqlBlacklistChanges(blacklist, empty)),
+    ]);
+    expect([statements.length, untried(statements, SETTINGS)]).toEqual([4, []]);
+  });
+
+  it('has views that StarRocks takes again, except those with a secret or with SQL in a name or value', async () => {
+    const globals = await readGlobalVariables(real(SETTINGS));
+    const changes = (await readDefinitions(real(SETTINGS))).views.map(view => createViewSqlChange(view, 1, globals));
+    const leftOut = changes.flatMap(({ what, leftOut: why }) => (why === undefined ? [] : what.replace(/.*\./, '')));
+    expect([changes.length, leftOut, untried(statementsOf(changes), SETTINGS)]).toEqual([
+      12,
+      ['tick2', 'my', 'j2', 'f'],
+      [],
+    ]);
+  });
+
+  it('has no session token of an external table, which StarRocks shows', async () => {
+    expect(SETTINGS.join()).toContain('sesametoken');
+    expect(JSON.stringify(await readDefinitions(real(SETTINGS)))).not.toContain('sesametoken');
+  });
+
+  it('names the objects of people, and none of StarRocks', async () => {
+    const { notKept, untold } = await readDefinitions(real(SETTINGS));
+    expect([untold, notKept.map(({ what }) => what)]).toEqual([
+      [],
+      [
+        'the resource pg',
+        'the storage volume spill',
+        'the security integration corp',
+        "the group provider os (with its groups' roles)",
+        'the broker hdfs',
+        'the analyze job of sales.ALL',
+        'the data cache rule of *.*',
+        'the blacklisted SQL digest 389d2ef8d98994a4290b5d2e1d5838aa',
+      ],
+    ]);
   });
 });
 

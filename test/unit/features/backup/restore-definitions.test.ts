@@ -337,7 +337,10 @@ describe('an object of which a backup has only the name', () => {
     [[], ['left-out: The backup has only the name of the resource pg. Create it again.']],
     [
       'Not now',
-      [expect.stringMatching(/Create it again\. StarRocks gave no list of resources, so it may exist: Not now\.$/)],
+      [
+        expect.stringContaining('gave no list of resources, so the run may name some that exist: Not now.'),
+        expect.stringContaining('resource pg'),
+      ],
     ],
   ])('is named once unless the cluster has it: %j', async (answer, open) => {
     catalog.instead = sql => (sql === 'SHOW RESOURCES' ? rows : undefined);

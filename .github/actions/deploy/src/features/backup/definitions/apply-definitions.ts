@@ -205,7 +205,6 @@ async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<
   const { accounts, habits, databases, loads, notKept, untold } = wanted;
   const unread: UnreadableDefinition[] = [];
   const there = notKept.length === 0 ? [] : await listNameOnlyObjects(sql, databases, createSqlErrorCollector(unread));
-  const doubt = unread.map(({ what, why }) => ` StarRocks gave no ${what}, so it may exist: ${why}.`)[0] ?? '';
   const inactive = accounts.users.filter(user =>
     habits.some(one => one.defaultRoles === null && userIdentitySql(one.user) === userIdentitySql(user)),
   );
@@ -222,10 +221,13 @@ async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<
     ...accounts.otherRights
       .map(text => text.replace(/[;#\\\n]|--|\/\*/g, '?'))
       .map(text => leftOut(text, `This right did not come back: ${text}.`)),
+    ...unread.map(({ what, why }) =>
+      leftOut(`the cluster's ${what}`, `StarRocks gave no ${what}, so the run may name some that exist: ${why}.`),
+    ),
     ...notKept.map(({ what }) =>
       there.some(one => one.what === what)
         ? { what, statements: [] }
-        : leftOut(what, `The backup has only the name of ${what}. Create it again.${doubt}`),
+        : leftOut(what, `The backup has only the name of ${what}. Create it again.`),
     ),
     ...loads.map(load =>
       leftOut(`the routine load ${load.database}.${load.name}`, recreateRoutineLoadInstructions(load)),

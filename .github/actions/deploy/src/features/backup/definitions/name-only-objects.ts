@@ -26,13 +26,13 @@ const OF_CLUSTER: readonly Listing[] = [
   ['repositories', 'SHOW REPOSITORIES', ({ RepoName: name = '' }) => !/^backup_/.test(name) && `repository ${name}`],
   ['dictionaries', 'SHOW DICTIONARY', ({ DictionaryName }) => `dictionary ${DictionaryName}`],
   ['security integrations', 'SHOW SECURITY INTEGRATIONS', ({ Name }) => `security integration ${Name}`],
-  ['group providers', 'SHOW GROUP PROVIDERS', ({ Name }) => `group provider ${Name}, with the roles of its groups`],
+  ['group providers', 'SHOW GROUP PROVIDERS', ({ Name }) => `group provider ${Name} (with its groups' roles)`],
   ['plugins', 'SHOW PLUGINS', ({ Name, Sources }) => Sources !== 'Builtin' && `plugin ${Name}`],
   ['brokers', 'SHOW BROKER', ({ Name }) => `broker ${Name}`],
   // StarRocks creates the job for all databases by itself.
   ['analyze jobs', 'SHOW ANALYZE JOB', ({ Database: of, Table }) => of !== 'ALL' && `analyze job of ${of}.${Table}`],
   ['plan baselines', 'SHOW BASELINE', ({ bindSQLHash, source }) => source === 'USER' && `plan baseline ${bindSQLHash}`],
-  ['data cache rules', 'SHOW DATACACHE RULES', ({ Catalog, Table }) => `data cache rule for ${Table} in ${Catalog}`],
+  ['data cache rules', 'SHOW DATACACHE RULES', ({ Database, Table }) => `data cache rule of ${Database}.${Table}`],
   ['blacklisted digests', 'SHOW SQL DIGEST BLACKLIST', ({ Digests }) => `blacklisted SQL digest ${Digests}`],
 ];
 
