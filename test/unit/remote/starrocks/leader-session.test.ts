@@ -106,6 +106,32 @@ describe('a session on the leader', () => {
     expect(said).toEqual([expect.stringContaining('No FE leads now.'), 'Connected again, to 10.0.0.3.']);
   });
 
+  async function reconnect(): Promise<string[]> {
+    await Promise.all([once(stream, 'close'), stream.destroy()]);
+    const { statements } = fe('10.0.0.1');
+    statements.length = 0;
+    await session.connect();
+    return statements.filter(sql => !sql.startsWith('SHOW'));
+  }
+
+  it('goes back to the last database alone, and says so if that is gone', async () => {
+    for (const sql of ['USE prod', 'SET a = 1', '-- scratch\nuse tmp']) await session.run(sql);
+    reply = sql => (sql === 'use tmp' ? { error: "Unknown database 'tmp'" } : 'ok');
+    expect(await reconnect()).toEqual(['SET a = 1', 'use tmp']);
+    expect(said.at(-1)).toBe("The new connection is without `use tmp`. StarRocks answers: Unknown database 'tmp'.");
+  });
+
+  it('stays in the catalog that an earlier USE has named', async () => {
+    for (const sql of ['USE `the lake`.a', 'USE `b.c`']) await session.run(sql);
+    expect(await reconnect()).toEqual(['SET CATALOG `the lake`', 'USE `b.c`']);
+  });
+
+  it("leaves the cluster's variables to the statements of a person", async () => {
+    await session.connect();
+    // The one statement is from the connection that has looked for the leader.
+    expect(fe('10.0.0.1').sessions).toHaveLength(1);
+  });
+
   it('ends a statement at the FE that runs it, and the session only if that does not help', async () => {
     reply = sql => (sql.startsWith('SELECT') ? 'hang' : 'ok');
     const running = session.run('SELECT sleep(100)').catch((error: Error) => error.message);

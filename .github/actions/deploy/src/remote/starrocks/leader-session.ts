@@ -5,7 +5,7 @@ import { type MachineRoute, observeCluster, sqlAccessToFe } from './cluster-stat
 import { FeChoice } from './fe-choice.ts';
 import type { SqlAccount } from './login.ts';
 import { RETRY_SENTINEL, withRetries } from './retry.ts';
-import { errorMessageWithoutPeriod, isTransientFailure, SqlFailure } from './sql-failure.ts';
+import { errorHeadline, errorMessageWithoutPeriod, isTransientFailure, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
 /** The addresses of a cluster's FEs, with a function that opens a route to the machine of each. */
@@ -37,8 +37,25 @@ const PAUSE_MS = 1000;
 /** How long StarRocks may take to end a statement. */
 const CANCEL_MS = 5000;
 
+const LEADING_COMMENTS = /^(?:\s|--[^\r\n]*|\/\*[\s\S]*?\*\/)*/;
 /** Matches statements that change only the session, such as USE and SET. They are replayed after a reconnect. */
-const SESSION_SETTING = /^\s*(use\b|set\s+(?!global\b|persist\b|password\b|property\b|default\b|@@global))/i;
+const SESSION_SETTING = /^(use\b|set\s+(?!global\b|persist\b|password\b|property\b|default\b|@@global))/i;
+/** Matches USE of a database, and captures the catalog if it names one. `USE 'CATALOG name'` chooses no database. */
+const USE_DATABASE = /^use\b(?!\s*['"])\s*(?:(`[^`]+`|[^\s.`]+)\s*\.)?/i;
+
+/**
+ * Returns the statements that bring a new connection into the state that `statement` leaves. Only the last USE is kept:
+ * if it fails, an earlier one would send the next statements to a database that the user has left.
+ */
+function settingsAfter(before: readonly string[], statement: string): readonly string[] {
+  const text = statement.replace(LEADING_COMMENTS, '');
+  if (!SESSION_SETTING.test(text)) return before;
+  const use = USE_DATABASE.exec(text);
+  if (use === null) return [...before, text];
+  // A later USE without a catalog stays in this one.
+  const catalog = use[1] === undefined ? [] : [`SET CATALOG ${use[1]}`];
+  return [...before.filter(one => !USE_DATABASE.test(one)), ...catalog, text];
+}
 
 /** The session of the `sql` command. It connects to the leader, and finds the new one if its connection ends. */
 export class LeaderSession {
@@ -49,7 +66,7 @@ export class LeaderSession {
     // the next statement.
     disconnectsAfter: () => false,
   });
-  readonly #settings: string[] = [];
+  #settings: readonly string[] = [];
   /** The FEs that the next login may try. */
   #candidates: readonly MachineRoute[] = [];
   readonly #fes = new FeChoice(() => this.#candidates);
@@ -77,7 +94,7 @@ export class LeaderSession {
   async run(statement: string): Promise<StatementResult> {
     await this.connect();
     const answer = await this.#session.once(sql => sql.answer(statement));
-    if (SESSION_SETTING.test(statement)) this.#settings.push(statement);
+    this.#settings = settingsAfter(this.#settings, statement);
     return answer;
   }
 
@@ -100,10 +117,13 @@ export class LeaderSession {
   async #logInToLeader(): Promise<InteractiveSqlConnection> {
     const isFirst = this.address === null;
     const sql = await this.#waitForLeader();
-    // Replay the session's USE and SET statements. Ignore failures, such as USE of a dropped database, which must not
-    // keep the user from reconnecting.
-    for (const setting of this.#settings) await sql.query(setting).catch(() => undefined);
-    if (!isFirst) this.#options.say(`Connected again, to ${this.address}.`);
+    const { say } = this.#options;
+    if (!isFirst) say(`Connected again, to ${this.address}.`);
+    // A failure, such as USE of a dropped database, must not keep the user from reconnecting.
+    for (const setting of this.#settings)
+      await sql
+        .query(setting)
+        .catch(error => say(`The new connection is without \`${setting}\`. ${errorHeadline(error)}.`));
     return sql;
   }
 
