@@ -6,6 +6,7 @@ import {
 } from '#deploy/remote/starrocks/global-variables.ts';
 import { mutableBeSettingsStatement } from '#deploy/remote/starrocks/read-settings.ts';
 import { showPartitionsStatement, showReplicaStatusStatement } from '#deploy/remote/starrocks/replicas.ts';
+import { sessionStatement } from '#deploy/remote/starrocks/session-variables.ts';
 import {
   changedBeSettingsStatement,
   HAS_ADMIN_ROLE_SQL,
@@ -59,7 +60,12 @@ const beSetting = (name: string, value: string): string =>
 
 const SESSION: readonly Question[] = [
   { sql: 'SELECT 1', values: '1' },
-  ...each("SET time_zone = '+00:00'", 'SET query_timeout = 60', 'SET forward_to_leader = true', `USE ${QUOTED}`),
+  ...each(
+    sessionStatement({ timeoutMs: 60_000 }),
+    'SET CATALOG default_catalog',
+    'SET forward_to_leader = true',
+    `USE ${QUOTED}`,
+  ),
   { sql: HAS_ADMIN_ROLE_SQL, values: "is_role_in_session('root') is_role_in_session('db_admin')" },
   { sql: 'KILL QUERY 999999' },
 ];

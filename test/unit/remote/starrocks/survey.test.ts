@@ -159,14 +159,7 @@ test('every statement only reads', async () => {
   await survey({}, null, 'ops');
   const all = [...fe.statements, ...other.statements];
   expect(all.length).toBeGreaterThan(10);
-  expect(
-    all.filter(
-      sql =>
-        !/^(SHOW|ADMIN SHOW|SELECT) |^SET (time_zone|query_timeout|forward_to_leader|enable_show_all_variables) = /.test(
-          sql,
-        ),
-    ),
-  ).toEqual([]);
+  expect(all.filter(sql => !/^(SHOW|ADMIN SHOW|SELECT) |^SET forward_to_leader = /.test(sql))).toEqual([]);
 });
 
 test('a query that hangs costs only its own answer', async () => {
