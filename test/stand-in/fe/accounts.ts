@@ -155,6 +155,24 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
       }),
   ],
   [
+    `DROP USER ${ACCOUNT}`,
+    ([word]) =>
+      changes(admin, state => {
+        userOf(state, plain(word));
+        const { [plain(word)]: _, ...users } = state.users;
+        return { ...state, users };
+      }),
+  ],
+  [
+    `REVOKE (\\w+) ON (.+) FROM USER ${ACCOUNT}`,
+    ([privilege, object = '', user]) =>
+      changes(admin, state =>
+        withUser(state, plain(user), ({ grants }) => ({
+          grants: grants.filter(grant => grant.replace(OPTION, '') !== `${privilege} ON ${object.replaceAll('`', '')}`),
+        })),
+      ),
+  ],
+  [
     `CREATE ROLE(?: IF NOT EXISTS)? (${NAME})`,
     ([name]) => changes(admin, state => ({ ...state, roles: { [plain(name)]: [], ...state.roles } })),
   ],

@@ -1,4 +1,5 @@
 import { asks, type CatalogRule, changes, NAME, plain, TEXT } from './catalog-rule.ts';
+import type { ClusterState } from './cluster-state.ts';
 import { onSystem } from './privileges.ts';
 import { databasesOf } from './replicas.ts';
 import { SqlError } from './sql-error.ts';
@@ -10,7 +11,15 @@ function shownSize(number: string, unit: string): string {
   return `${(bytes / 1024 ** power).toFixed(3)} ${['B', 'KB', 'MB', 'GB', 'TB'][power]}`;
 }
 
-/** Quotas and the SQL blacklist are kept and shown, and refuse nothing. */
+/** Throws SqlError for a query or an INSERT that the SQL blacklist has (StmtExecutor.java, SqlBlackList.java). */
+export function refuseIfBlacklisted({ sql_blacklist: patterns = [] }: ClusterState, sql: string): void {
+  const text = sql.trim().toLowerCase().replace(/\s+/g, ' ');
+  const id = /^(select|insert) /.test(text) ? patterns.findIndex(pattern => new RegExp(pattern).test(text)) : -1;
+  if (id >= 0)
+    throw new SqlError(`Access denied; This sql is in blacklist (id: ${id}), please contact your admin`, 5202, '42000');
+}
+
+/** Quotas are kept and shown, and refuse nothing. */
 export const LIMIT_RULES: readonly CatalogRule[] = [
   [
     `ALTER DATABASE (${NAME}) SET (?:DATA QUOTA (\\d+)([BKMGT])B?|REPLICA QUOTA (\\d+))`,

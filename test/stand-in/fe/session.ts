@@ -14,6 +14,7 @@ import { forwardToLeader } from './forward.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { type HostPort, readHostPort } from './host-port.ts';
 import { killQuery, waitIn } from './kill.ts';
+import { refuseIfBlacklisted } from './limits.ts';
 import { partitionRows, storedCounts } from './partition-rows.ts';
 import { activeRoles, authorize, seesVolumes } from './privileges.ts';
 import { databaseFolder, replicaStatusRows, statisticRows } from './replicas.ts';
@@ -95,6 +96,8 @@ const isSet = ({ variables }: Session, name: string, byDefault: string): boolean
 async function executeWithoutLimit(session: Session, sql: string): Promise<Result> {
   const statement = parse(sql, session.fe.release);
   authorize(session.fe.replication.state ?? emptyState, session.user, statement);
+  if (session.fe.config.isOn('enable_sql_blacklist'))
+    refuseIfBlacklisted(session.fe.replication.state ?? emptyState, sql);
   const nodes = await nodesIn(statement, session.fe);
   const here =
     local.has(statement.kind) || (statement.kind === 'showProc' && !isSet(session, 'forward_to_leader', 'false'));
@@ -191,7 +194,7 @@ function setVariables(session: Session, values: Readonly<Record<string, string |
   }
 }
 
-function selected({ fe, time_zone, user }: Session, column: string): string {
+function selected({ fe, time_zone, user, variables }: Session, column: string): string {
   const role = /^is_role_in_session\('(\w+)'\)$/.exec(column)?.[1];
   if (role !== undefined) return activeRoles(fe.replication.state?.users[user]).includes(role) ? '1' : '0';
   switch (column.toLowerCase()) {
@@ -207,7 +210,7 @@ function selected({ fe, time_zone, user }: Session, column: string): string {
     case 'now()':
       return timeIn(time_zone, now());
     default:
-      return column.startsWith('@@') ? '' : column.replace(/^sleep\(\d+\)$/, '1');
+      return column.startsWith('@@') ? (variables[column.slice(2)] ?? '') : column.replace(/^sleep\(\d+\)$/, '1');
   }
 }
 

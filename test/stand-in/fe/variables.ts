@@ -1,5 +1,4 @@
-import { asks, type CatalogRule, changes, NAME, plain, TEXT, table } from './catalog-rule.ts';
-import type { ClusterState } from './cluster-state.ts';
+import { asks, type CatalogRule, changes, NAME, plain, type Sender, TEXT, table } from './catalog-rule.ts';
 import { onSystem } from './privileges.ts';
 import { analyzing, SqlError } from './sql-error.ts';
 
@@ -8,6 +7,8 @@ const NEW: Readonly<Record<string, string>> = {
   activate_all_roles_on_login: 'false',
   enable_adaptive_sink_dop: 'true',
   enable_profile: 'false',
+  exec_mem_limit: '2147483648',
+  new_planner_optimize_timeout: '3000',
   query_timeout: '300',
   sql_mode: 'ONLY_FULL_GROUP_BY',
   sql_select_limit: '9223372036854775807',
@@ -17,7 +18,11 @@ const NEW: Readonly<Record<string, string>> = {
 /** Where Default_value says something else. */
 const DEFAULTS: Readonly<Record<string, string>> = { enable_adaptive_sink_dop: 'false', sql_mode: '32' };
 
-const valuesOf = ({ variables }: ClusterState): [string, string][] => Object.entries({ ...NEW, ...variables });
+/** SHOW VARIABLES has these only in a session with enable_show_all_variables. */
+const HIDDEN = ['exec_mem_limit'];
+
+const shownTo = ({ variables = {} }: Sender, all: Readonly<Record<string, string>>): [string, string][] =>
+  Object.entries(all).filter(([name]) => !HIDDEN.includes(name) || variables['enable_show_all_variables'] === 'true');
 
 function defaultOf(name: string): string {
   const inNew = NEW[name];
@@ -48,15 +53,18 @@ function zone(value: string): string {
 }
 
 export const VARIABLE_RULES: readonly CatalogRule[] = [
-  ['SHOW GLOBAL VARIABLES', () => asks(onSystem(), state => table('Variable_name Value', valuesOf(state)))],
+  [
+    'SHOW GLOBAL VARIABLES',
+    () => asks(onSystem(), (state, by) => table('Variable_name Value', shownTo(by, { ...NEW, ...state.variables }))),
+  ],
   [
     'SHOW VERBOSE VARIABLES',
     () =>
-      asks(onSystem(), (_, { variables = {} }) =>
+      asks(onSystem(), (_, by) =>
         table(
           'Variable_name Value Default_value Is_changed',
-          Object.entries(NEW).map(([name, inNew]) => {
-            const value = variables[name] ?? inNew;
+          shownTo(by, NEW).map(([name, inNew]) => {
+            const value = by.variables?.[name] ?? inNew;
             const byDefault = DEFAULTS[name] ?? NEW[name] ?? '';
             return [name, value, byDefault, value === (name === 'sql_mode' ? NEW[name] : byDefault) ? '0' : '1'];
           }),

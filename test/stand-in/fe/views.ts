@@ -29,9 +29,15 @@ export const isThere = (state: ClusterState, database: string, name: string): bo
 
 const MATERIALIZED = '\nDISTRIBUTED BY RANDOM\nREFRESH ASYNC\nPROPERTIES (\n"replication_num" = "1"\n)\n';
 
-/** StarRocks writes the columns and the clauses by itself, and keeps the query (AstToStringBuilder.java). */
-const shownText = (text: string, clauses: string): string =>
-  text.startsWith('(`') ? text : `(\`id\`)${clauses}${text.replace(/^.*?\b(?=AS )/s, '')}`;
+/**
+ * StarRocks writes the columns and the clauses by itself, and keeps the query (AstToStringBuilder.java). It escapes no
+ * backquote in the name of a column, which `AS '…'` can give one.
+ */
+function shownText(text: string, clauses: string): string {
+  if (text.startsWith('(`')) return text;
+  const columns = ['id', ...(/ AS '([^']*)'/.exec(text)?.slice(1) ?? [])].map(name => `\`${name}\``);
+  return `(${columns.join(', ')})${clauses}${text.replace(/^.*?\b(?=AS )/s, '')}`;
+}
 
 /** The row of SHOW CREATE TABLE, whose columns depend on what it is. */
 function createRow(state: ClusterState, database: string, name: string): Table {
