@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
+import { BucketClient } from '#deploy/features/backup/bucket/bucket-client.ts';
 import { checkSnapshotFiles, recordSnapshotFiles } from '#deploy/features/backup/bucket/snapshot-files.ts';
 
 export type Task = keyof typeof tasks;
@@ -22,7 +23,7 @@ const settings = {
   properties: { 'aws.s3.endpoint': `http://127.0.0.1:${port}` },
   secrets: { 'aws.s3.access_key': 'open', 'aws.s3.secret_key': 'sesame' },
 };
-const bucket = new BackupBucket(settings, { machines: () => [machine], cluster: 'bench', timeoutMs: 60_000 });
+const bucket = new BackupBucket(new BucketClient(settings, { machines: () => [machine], timeoutMs: 60_000 }), 'bench');
 const listed = { bucket, backup: '20261224T010000Z', snapshot: 'sales' };
 const FILES = 'files.json';
 

@@ -108,13 +108,14 @@ const BUILT_IN = [
 export function databaseFolder(state: ClusterState, path: string): Table | null {
   const names = databasesOf(state);
   const tables = definedTables(state);
-  const [, databaseId, tableId, end] = /^dbs(?:\/(\d+)(?:\/(\d+)(\/partitions))?)?$/.exec(path) ?? [];
+  const [, databaseId, tableId, end] = /^dbs(?:\/(\d+)(?:\/(\d+)(\/partitions|\/index_schema))?)?$/.exec(path) ?? [];
   if (path === 'dbs') return databaseRows(state, names, tables);
   const database = names[Number(databaseId) - FIRST_DATABASE] ?? BUILT_IN.find(([id]) => id === databaseId)?.[1];
   if (database === undefined) return null;
   if (end === undefined) return tableRows(state, database);
   const table = tables.find((one, at) => tableIdOf(state, one, at) === Number(tableId));
-  return table === undefined ? null : partitionRows(table);
+  if (table === undefined) return null;
+  return end === '/partitions' ? partitionRows(table) : indexRows(state, table, Number(tableId));
 }
 
 /** Rows of SHOW PROC '/statistic'; the last one is the total (StatisticProcDir.java). */
@@ -169,6 +170,15 @@ const tableRows = (state: ClusterState, name: string): Table => ({
     ),
   ],
 });
+
+/** IndexInfoProcDir.java */
+function indexRows(state: ClusterState, { database, table }: Defined, id: number): Table {
+  const version = state.databases?.[database]?.[table]?.schema_version ?? 0;
+  return {
+    columns: 'IndexId IndexName SchemaVersion SchemaHash ShortKeyColumnCount StorageType Keys'.split(' '),
+    rows: [[id + 1, table, version, 1_908_738_173, 1, 'COLUMN', 'DUP_KEYS(id)'].map(String)],
+  };
+}
 
 /** PartitionsProcDir.java */
 const partitionRows = ({ table, replicas }: Defined): Table => ({

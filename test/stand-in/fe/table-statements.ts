@@ -77,7 +77,11 @@ export const TABLE_RULES: readonly CatalogRule[] = [
       changes(onTable(named(database, name), 'ALTER'), state => {
         const added = { name: plain(column), type: type.toLowerCase(), has_values: expression !== undefined };
         const altering = { ...state, altering_until: now() + schemaChangeMs };
-        return withTable(altering, named(database, name), one => ({ ...one, added: [...(one.added ?? []), added] }));
+        return withTable(altering, named(database, name), one => ({
+          ...one,
+          schema_version: (one.schema_version ?? 0) + 1,
+          added: [...(one.added ?? []), added],
+        }));
       }),
   ],
   [
@@ -86,6 +90,7 @@ export const TABLE_RULES: readonly CatalogRule[] = [
       changes(onTable(named(database, name), 'ALTER'), state =>
         withTable(state, named(database, name), one => ({
           ...one,
+          schema_version: (one.schema_version ?? 0) + 1,
           added: (one.added ?? []).filter(added => added.name !== plain(column)),
         })),
       ),

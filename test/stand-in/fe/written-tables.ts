@@ -17,6 +17,8 @@ export interface WrittenTable {
   readonly partition: Partition;
   /** The columns of ADD COLUMN, beside `id`. */
   readonly added?: readonly AddedColumn[];
+  /** Rises with each change of columns. */
+  readonly schema_version?: number;
   /** By id of a BE, how many of the newest rows its replica lacks, because it was away when they were written. */
   readonly behind?: Readonly<Record<number, number>>;
 }

@@ -4,7 +4,7 @@ import { renderBackupPrometheusRules } from '#deploy/features/backup/backup-metr
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
 import { checkSnapshotFiles } from '#deploy/features/backup/bucket/snapshot-files.ts';
 import type { Backup } from '#deploy/features/backup/decide/manifest.ts';
-import { backupListText } from '#deploy/features/backup/find-backups.ts';
+import { backupListText } from '#deploy/features/backup/list-backups.ts';
 import { runTestRestore } from '#deploy/features/backup/test-restore.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import {
@@ -90,6 +90,7 @@ describe('a new backup', () => {
 
   it.each([
     ['its data files', DATA, 'in sales.orders, the data files of the partition p1 are missing'],
+    ['the files of its generated columns', 'dcgs_snapshot', '.dcgs_snapshot is missing'],
     ['its tablets', '__idx_', 'in sales.orders, the tablet'],
   ])('that lost %s before they were listed fails, and pushes out no other', async (_, files, why) => {
     play.keep = 1;
@@ -138,7 +139,7 @@ describe('before a restore', () => {
     fe.statements.length = 0;
     const report = await restored({ what: 'sales.orders' });
     expect([report.problems, restores()]).toMatchObject([
-      [{ code: 'E_ROWS_LOST', hint: expect.stringContaining(`add \`--from ${good.name}\``) }],
+      [{ code: 'E_ROWS_LOST', hint: expect.stringContaining(`sales.orders --from ${good.name}`) }],
       [],
     ]);
     expect((await manifests())[0]?.damaged?.why).toMatch(/^in sales\.orders, \d+\.dcgs_snapshot is missing$/);
@@ -152,8 +153,9 @@ describe('before a restore', () => {
   });
 
   it('the copy stands in for a lost manifest, and the run says so', async () => {
-    s3.lose(inFolder(await backUp(), String.raw`manifest\.json`));
-    expect(await restored({ what: 'hr.people' })).toMatchObject({
+    const backup = await backUp();
+    s3.lose(inFolder(backup, String.raw`manifest\.json`));
+    expect(await restored({ what: 'hr.people', from: backup.name })).toMatchObject({
       outcome: 'differs',
       problems: [],
       dangers: expect.arrayContaining([expect.stringContaining('is damaged: manifest.json is missing')]),
@@ -199,6 +201,18 @@ describe('a backup that does not count', () => {
     expect(renderBackupPrometheusRules(options().desired.cluster, await manifests()).match(/starrocks_\w+/g)).toEqual([
       'starrocks_incomplete_backup_timestamp_seconds',
     ]);
+  });
+
+  it('as whole because it has no users is named too, also if 0.4.0 has made it', async () => {
+    starrocks.refuse = sql => (sql === 'SHOW ROLES' ? 'not today' : undefined);
+    await run();
+    const bucket = bucketFor(desired.cluster);
+    const { gaps, proven: _, ...of040 } = (await manifests())[0] ?? expect.unreachable();
+    for (const manifest of [{ ...of040, gaps }, of040]) {
+      await bucket.writeManifest(manifest as Backup);
+      expect(backupListText(await manifests())).toMatch(/\n {2}WITHOUT users, roles and grants$/);
+      expect(await findings()).toMatchObject([{ found: expect.stringMatching(/, has no users, roles and grants$/) }]);
+    }
   });
 
   it('because it lacks a database is named too, while the one before is young enough', async () => {

@@ -2,6 +2,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, vi } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
+import { BucketClient } from '#deploy/features/backup/bucket/bucket-client.ts';
 import type { Backup } from '#deploy/features/backup/decide/manifest.ts';
 import { type RestoreRequest, runRestore } from '#deploy/features/backup/restore.ts';
 import { MachineConnections } from '#deploy/remote/machine/connections.ts';
@@ -26,6 +27,8 @@ export let fe: FakeFe;
 export let starrocks: FakeBackups;
 export let disks: FeDisks;
 export const locked = new Set<string>();
+/** state/restores.json by machine. */
+export const restoreRecords = new Map<string, string>();
 /** When jobs were begun, and how many machines were locked then. */
 export const locks: number[] = [];
 
@@ -86,6 +89,12 @@ export function clusterWithBucket(): void {
     );
     vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockImplementation(async () => disks.hosts());
     vi.spyOn(MachineConnections.prototype, 'observe').mockImplementation(async ({ address }) => disks.seen(address));
+    restoreRecords.clear();
+    vi.spyOn(MachineConnections.prototype, 'exec').mockImplementation(async ({ address }) => ({
+      code: 0,
+      stdout: `Welcome\nstarrocks-ha restores\n${restoreRecords.get(address) ?? ''}`,
+      stderr: '',
+    }));
     vi.spyOn(MachineConnections.prototype, 'reached').mockImplementation(address => disks.connection(address));
     vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
     vi.spyOn(MachineConnections.prototype, 'addresses', 'get').mockReturnValue(asks.map(({ address }) => address));
@@ -96,7 +105,8 @@ export function clusterWithBucket(): void {
     vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
       locked.add(address);
       const answer = play.deploys ? { locked: false, owner } : { locked: true, machine: emptyMachine() };
-      return { lock: async () => answer } as unknown as MachineSession;
+      const writeRestores = async (text: string) => void restoreRecords.set(address, text);
+      return { lock: async () => answer, writeRestores } as unknown as MachineSession;
     });
     vi.spyOn(ClusterMachines.prototype, 'release').mockImplementation(async address => void locked.delete(address));
   });
@@ -155,7 +165,10 @@ export const bucketFor = (cluster: string) => {
   const { backup } = of.cluster;
   if (backup === undefined) throw new Error('no bucket');
   const machines = () => ['10.0.0.1'].flatMap(address => MachineConnections.prototype.ask(address) ?? []);
-  return new BackupBucket(volumeSettings(backup, service_secrets), { machines, cluster, timeoutMs: 5000 });
+  return new BackupBucket(
+    new BucketClient(volumeSettings(backup, service_secrets), { machines, timeoutMs: 5000 }),
+    cluster,
+  );
 };
 
 export const manifests = (): Promise<Backup[]> => {

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { backupsBeyondRetention } from '#deploy/features/backup/decide/decide-backup.ts';
 import { type Backup, repositoryName } from '#deploy/features/backup/decide/manifest.ts';
-import { backupsBeyondRetention } from '#deploy/features/backup/retention.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, own, play, run, starrocks } from './cluster-with-bucket.ts';
 
 const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
@@ -43,6 +43,18 @@ describe('backups that nobody needs any more', () => {
   it('are never those of another cluster, which replace none either', () => {
     const foreign = true;
     expect(days([backup(4, { foreign }), backup(3), backup(2, { foreign }), backup(1)], 1)).toEqual([1]);
+  });
+
+  it('are not replaced by one with a gap, unless they have that gap too', () => {
+    const gaps = [{ what: 'users, roles and grants', why: 'access denied' }];
+    expect(days([backup(4, { gaps }), backup(3, { gaps }), backup(2), backup(1)], 1)).toEqual([3, 1]);
+    const metadata = { host: '10.0.0.1', image: 7, parts: 1, sha256: '' };
+    expect(days([backup(3), backup(2, { metadata }), backup(1, { metadata })], 1)).toEqual([1]);
+  });
+
+  it("are not replaced by one that holds only this program's test rows", () => {
+    const databases = { starrocks_ha_write_check: { snapshot: 's', timestamp: '1', as_of: '', tables: ['loaded'] } };
+    expect(days([backup(2, { databases }), backup(1)], 1)).toEqual([]);
   });
 
   it('are not replaced by those of fewer databases', () => {

@@ -50,7 +50,6 @@ export class FakeBackups {
   /** Further rows of partitions_meta, by database. */
   readonly partitions: Record<string, SqlRow[]> = {};
   readonly restores = new Map<string, SqlRow[]>();
-  #jobs = 0;
   /** What a restore brings back. */
   kept: Record<string, Record<string, number>> = {};
   /** Snapshots of a cluster on object storage. */
@@ -60,6 +59,10 @@ export class FakeBackups {
   spoils = false;
   /** Ids of partitions, by table, once somebody has asked for them: an INSERT OVERWRITE changes them. */
   ids: Record<string, string> = {};
+  /** Of all tables: their columns, the version of these, and the time of the last write. */
+  columns = ['id'];
+  schemaVersion = 0;
+  written = '2026-12-24 00:00:00';
   readonly lost = new Set<string>();
   /** What StarRocks says instead of doing it. */
   refuse: (sql: string) => string | undefined = () => undefined;
@@ -79,9 +82,12 @@ export class FakeBackups {
     if (id !== undefined) {
       const name = names[Number(id) - 1] ?? '';
       const tables = Object.keys(this.databases[name] ?? {});
-      const rows = tables.map((TableName, at): SqlRow => ({ TableId: `${at}`, TableName, Type: 'OLAP' }));
+      const rows = tables.map(
+        (TableName): SqlRow => ({ TableId: this.idOf(name, TableName), TableName, Type: 'OLAP' }),
+      );
       return isTestRestoreDatabase(name) ? rows : [...rows, { TableId: '99', TableName: 'by_day', Type: 'VIEW' }];
     }
+    if (sql.endsWith("/index_schema'")) return [{ SchemaVersion: `${this.schemaVersion}` }];
     if (sql === 'SHOW BACKUP') return [...this.jobs.values()];
     if (sql === 'SHOW RESTORE') return [...this.restores.values()].flat();
     if (sql === 'SHOW REPOSITORIES')
@@ -93,9 +99,10 @@ export class FakeBackups {
 
   #counts(sql: string): Answer | undefined {
     const of = /partitions_meta WHERE DB_NAME = '(\w+)'/.exec(sql)?.[1];
-    if (of !== undefined) return [...this.#tables(of).map(partitionRow), ...(this.partitions[of] ?? [])];
+    if (of !== undefined)
+      return [...this.#tables(of).map(one => partitionRow(one, this.written)), ...(this.partitions[of] ?? [])];
     if (sql.includes('information_schema.cluster_snapshots')) return this.snapshots;
-    if (sql.startsWith('DESC ')) return [{ Field: 'id', Type: 'bigint' }];
+    if (sql.startsWith('DESC ')) return this.columns.map(Field => ({ Field, Type: 'bigint' }));
     const hashed = /^SELECT COUNT\(\*\) AS found, SUM\(.* FROM `(\w+)`\.`(\w+)`/.exec(sql);
     if (hashed !== null) {
       const [, database = '', table = ''] = hashed;
@@ -111,11 +118,19 @@ export class FakeBackups {
     );
   }
 
+  /** A table has the id of its one partition. */
+  idOf(database: string, table: string): string {
+    this.ids[`${database}.${table}`] ??= this.#nextId();
+    return this.ids[`${database}.${table}`] ?? '';
+  }
+
+  #nextId(): string {
+    return `${10_000 + 10 * ++this.#partitions}`;
+  }
+
   #tables(database: string): SnapshotTable[] {
     return Object.entries(this.databases[database] ?? {}).map(([name, rows]) => {
-      const key = `${database}.${name}`;
-      this.ids[key] ??= `${10_000 + 10 * ++this.#partitions}`;
-      const partition = { name: 'p1', id: Number(this.ids[key]), version: rows + 1 };
+      const partition = { name: 'p1', id: Number(this.idOf(database, name)), version: rows + 1 };
       return { name, partition, data: rows === 0 ? null : 'row\n'.repeat(rows) };
     });
   }
@@ -160,6 +175,7 @@ export class FakeBackups {
   #restore([database = '', name = '', list]: readonly string[]): void {
     const from = name.replace(/_\d+T\d+Z(_part)?$/, '');
     const source = this.kept[from] ?? {};
+    const JobId = this.#nextId();
     const tables = list?.replaceAll('`', '').split(', ') ?? Object.keys(source);
     for (const one of tables) {
       const [table = '', to = table] = one.replace(/ PARTITION \(\w+\)/, '').split(' AS ');
@@ -167,7 +183,9 @@ export class FakeBackups {
       delete this.ids[`${database}.${to}`];
       if (this.losesRows) this.lost.add(`${database}.${to}`);
     }
-    this.restores.set(database, [{ JobId: `${++this.#jobs}`, Label: name, State: 'FINISHED', Status: '[OK]' }]);
+    this.restores.set(database, [
+      { JobId, Label: name, State: 'FINISHED', FinishedTime: '2026-12-24 02:00:00', Status: '[OK]' },
+    ]);
   }
 
   begin(
@@ -226,11 +244,12 @@ export class FakeBackups {
   }
 }
 
-const partitionRow = ({ name, partition, data }: SnapshotTable): SqlRow => ({
+const partitionRow = ({ name, partition, data }: SnapshotTable, written: string): SqlRow => ({
   TABLE_NAME: name,
   PARTITION_NAME: partition.name,
   PARTITION_ID: `${partition.id}`,
   VISIBLE_VERSION: `${partition.version}`,
+  VISIBLE_VERSION_TIME: written,
   DATA_SIZE: `${3 * (data?.length ?? 0)}`,
   REPLICATION_NUM: '3',
   IS_TEMP: '0',

@@ -55,7 +55,7 @@ describe('clusters of one name in one folder', () => {
     await backUpAs('2');
     play.id = '3';
     expect((await restored({ what: 'hr.people' })).problems).toMatchObject([
-      { code: 'E_RESTORE', message: expect.stringContaining(`${production} of the cluster with the id 1`) },
+      { code: 'E_RESTORE', detail: expect.arrayContaining([`  npm run restore -- hr.people --from ${production}`]) },
     ]);
     expect((await restored({ what: 'hr.people', from: production })).problems).toEqual([]);
   });

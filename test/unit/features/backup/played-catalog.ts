@@ -123,11 +123,14 @@ export class PlayedCatalog {
     const database = Object.keys(starrocks.databases)[Number(id) - 1];
     if (database === undefined) return undefined;
     const tables = Object.entries(this.#state.databases?.[database] ?? {});
-    const replicas = tables[Number(tableId)]?.[1].backends.length;
+    const replicas = tables.find(([name]) => starrocks.idOf(database, name) === tableId)?.[1].backends.length;
     if (tableId !== undefined) return [{ PartitionName: 'p1', PartitionKey: 'day', ReplicationNum: String(replicas) }];
     const views = (this.#state.views ?? []).flatMap(({ database: of, table, type }, at) =>
       of === database ? { TableId: String(100 + at), TableName: table, Type: type } : [],
     );
-    return [...tables.map(([TableName], at) => ({ TableId: String(at), TableName, Type: 'OLAP' })), ...views];
+    return [
+      ...tables.map(([TableName]) => ({ TableId: starrocks.idOf(database, TableName), TableName, Type: 'OLAP' })),
+      ...views,
+    ];
   }
 }

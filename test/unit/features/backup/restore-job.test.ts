@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { waitForRestore } from '#deploy/features/backup/starrocks/restore-database.ts';
+import { waitForRestore } from '#deploy/features/backup/starrocks/restore-job.ts';
 import { ClusterSql } from '#deploy/remote/starrocks/cluster-sql.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';
@@ -53,19 +53,26 @@ afterEach(async () => {
 
 const ended = (stillMs = 3_600_000) =>
   waitForRestore(
-    { database: 'sales', snapshot: 'sales_1' },
+    { from: 'sales', to: 'sales', snapshot: 'sales_1', timestamp: '', as_of: '', tables: [], isWhole: true },
     { sql, pace: { pollMs: 1, stillMs }, signal: AbortSignal.timeout(4000), doing: what => told.push(what) },
+  ).then(
+    () => null,
+    error => error.problem,
   );
 const cancels = () => leader.statements.filter(text => text.startsWith('CANCEL'));
 
 it.each([
   '/opt/starrocks/be/storage/snapshot/1/02_0.dat: No such file or directory,Fail to move dir=/opt tablet id=11455',
   'get nothing from remote path: s3://backups/starrocks/__ss_content/__db_10088/__tbl_10623',
+  'snapshot file is missing in remote path: s3://backups/starrocks/__ss_content/__db_10088',
   'fail to find header or meta file,Fail to move dir=/opt tablet id=13459',
   'load snapshot failed, tablet updates is in error state: tablet:13572 delta column file: /opt/3_0.cols does not exist: x',
 ])('a restore that lacks a file is cancelled at once, although only the leader says: %s', async why => {
   rows = [row('PENDING', { JobId: '-1' }), failing(why)];
-  expect([await ended(), cancels()]).toEqual([{ kind: 'lost', why }, ['CANCEL RESTORE FROM `sales`']]);
+  expect([await ended(), cancels()]).toMatchObject([
+    { code: 'E_ROWS_LOST', detail: [why] },
+    ['CANCEL RESTORE FROM `sales`'],
+  ]);
 });
 
 it('a restore shows how far it is, and an error that may pass', async () => {
@@ -82,7 +89,10 @@ it.each([
   [row('PENDING'), 'it stayed in PENDING for 0 s'],
 ])('a restore that does not move is cancelled', async (still, why) => {
   rows = [still];
-  expect([await ended(5), cancels()]).toEqual([{ kind: 'failed', why }, ['CANCEL RESTORE FROM `sales`']]);
+  expect([await ended(5), cancels()]).toMatchObject([
+    { code: 'E_RESTORE', message: `sales did not come back: ${why}.` },
+    ['CANCEL RESTORE FROM `sales`'],
+  ]);
 });
 
 it('no session counts rows by the stored numbers of an FE', async () => {

@@ -1,31 +1,46 @@
 import { describe, expect, it } from 'vitest';
-import type { BackupManifest } from '#deploy/features/backup/decide/manifest.ts';
+import { decideRestore, type RestoreWorld } from '#deploy/features/backup/decide/decide-restore.ts';
+import type { Backup } from '#deploy/features/backup/decide/manifest.ts';
+import { parseRestoreScope } from '#deploy/features/backup/decide/restore-plan.ts';
 import {
-  originalNameOfRestoredCopy,
-  parseRestoreScope,
-  planRestoreToOriginalNames,
-  resolveRestoreNameConflicts,
-} from '#deploy/features/backup/decide/restore-plan.ts';
-import { compareRowCountsWithBackup } from '#deploy/features/backup/starrocks/partitions.ts';
+  newestRestoreRecord,
+  type RecordedRestore,
+  type RestoreJob,
+  recordWithRestores,
+} from '#deploy/features/backup/decide/restore-record.ts';
 
 const copied = (...tables: readonly string[]) => ({ snapshot: 's', timestamp: 't', as_of: '', tables });
-const manifest: BackupManifest = {
-  format: 1,
-  name: '20261224T010000Z',
+const nameOf = (day: number) => `202612${day}T010000Z`;
+const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
+  format: 2,
+  name: nameOf(day),
   cluster: 'a',
+  cluster_id: '1',
   release: '4.1.8',
   repository: 'r',
   missing: [],
+  proven: false,
   databases: { sales: copied('orders', 'a.b'), hr: copied('people') },
-};
-const planned = (what: string, present: Readonly<Record<string, readonly string[]>>, databases?: readonly string[]) => {
-  const part = parseRestoreScope(what, databases);
-  return resolveRestoreNameConflicts(
-    part,
-    planRestoreToOriginalNames(part, manifest),
-    new Map(Object.entries(present).map(([name, tables]) => [name, new Map(tables.map(table => [table, 1]))])),
-  );
-};
+  ...more,
+});
+const tablesOf = (present: Readonly<Record<string, readonly string[]>>) =>
+  new Map(Object.entries(present).map(([name, tables]) => [name, new Map(tables.map(table => [table, 1]))]));
+
+function decide(what: string, world: Partial<RestoreWorld> = {}, from = '', databases?: readonly string[]) {
+  const seen = { backups: [backup(24)], tables: new Map(), restores: [], jobs: new Map(), ...world };
+  return decideRestore({ scope: parseRestoreScope(what, databases), from, databases }, seen);
+}
+
+function refusal(...asked: Parameters<typeof decide>) {
+  try {
+    return decide(...asked);
+  } catch (error) {
+    return (error as { problem: unknown }).problem;
+  }
+}
+
+const planned = (what: string, present: Readonly<Record<string, readonly string[]>>, databases?: readonly string[]) =>
+  decide(what, { tables: tablesOf(present) }, '', databases).steps.map(({ plan: one }) => one);
 const plan = (
   what: string,
   present: Readonly<Record<string, readonly string[]>> = {},
@@ -81,55 +96,134 @@ it('brings chosen databases back, beside others that have tables', () => {
   expect(plan('sales', {}, ['hr'])).toEqual([expect.stringContaining('Only `all` takes a choice')]);
 });
 
-it('tells which table has a restored one beside it', () => {
-  const [one] = planned('sales.orders', { sales: ['orders'] });
-  expect(one && originalNameOfRestoredCopy(one)).toBe('sales.orders');
-  const [free] = planned('sales.orders', {});
-  expect(free && originalNameOfRestoredCopy(free)).toBeNull();
+describe('the choice of a backup', () => {
+  const damaged = { why: 'in sales.orders, 7.hdr is missing', by: 'check' } as const;
+  const lost = backup(20, { foreign: true, cluster_id: '9' });
+
+  it('is left to a person if the newest is damaged, with the command for it and for the newest sound one', () => {
+    const backups = [backup(24, { damaged }), backup(23, { damaged }), backup(22), backup(21)];
+    expect(refusal('sales.a.b', { backups })).toMatchObject({
+      code: 'E_RESTORE',
+      detail: [
+        'DAMAGED, 2 databases, 3 tables of this cluster:',
+        `  npm run restore -- sales.a.b --from ${nameOf(24)}`,
+        '2 databases, 3 tables of this cluster:',
+        `  npm run restore -- sales.a.b --from ${nameOf(22)}`,
+      ],
+    });
+  });
+
+  it('takes a damaged backup by its name, and has that as a result', () => {
+    const { results } = decide('hr', { backups: [backup(24, { damaged })] }, nameOf(24));
+    expect(results).toMatchObject([{ item: 'backup', name: nameOf(24), kind: 'damaged' }]);
+  });
+
+  it.each([
+    ['scratch data', { scratch: copied('t') }],
+    ['tables of the same names', lost.databases],
+  ])("is left to a person if a new cluster has backed up %s beside the lost one's backup", (_, databases) => {
+    expect(refusal('all', { backups: [backup(24, { databases }), lost] })).toMatchObject({
+      detail: expect.arrayContaining([24, 20].map(day => `  npm run restore -- all --from ${nameOf(day)}`)),
+    });
+  });
+
+  it("is this cluster's newest once it has restored the lost cluster's data, and backed that up", () => {
+    const chosen = (started: string) => {
+      const restores = [entry({ what: 'sales', backup: lost.name, started, todo: [], isVerified: true })];
+      return refusal('sales.orders', { backups: [backup(24), lost], restores });
+    };
+    expect(chosen('2026-12-21T00:00:00.000Z')).toMatchObject({ backup: { name: nameOf(24) } });
+    expect(chosen('2026-12-25T00:00:00.000Z')).toMatchObject({ code: 'E_RESTORE' });
+  });
+
+  it("passes over a backup of 0.4.0 that holds only this program's test rows", () => {
+    const databases = { starrocks_ha_write_check: copied('loaded') };
+    expect(decide('all', { backups: [backup(24, { databases }), lost] }).backup).toBe(lost);
+  });
+
+  it('names the older backup that has a table, also where a whole database is asked for', () => {
+    const backups = [backup(24, { databases: { sales: copied('a.b') } }), backup(23)];
+    expect(refusal('sales.orders', { backups })).toMatchObject({
+      hint: expect.stringContaining(`npm run restore -- sales.orders --from ${nameOf(23)}`),
+    });
+    expect(decide('sales', { backups }).notes).toEqual([expect.stringContaining(`sales.orders (${nameOf(23)})`)]);
+  });
+
+  it('says why a backup lacks a database', () => {
+    const backups = [backup(24, { missing: [{ what: 'Half', why: 'no healthy replica' }] })];
+    expect(refusal('Half', { backups })).toMatchObject({
+      message: `The backup ${nameOf(24)} could not copy Half: no healthy replica.`,
+    });
+  });
+
+  it('quotes a name for the shell', () => {
+    const backups = [backup(24, { damaged, databases: { sales: copied('Ticket $No') } })];
+    expect(refusal('sales.Ticket $No', { backups })).toMatchObject({
+      detail: [expect.any(String), `  npm run restore -- 'sales.Ticket $No' --from ${nameOf(24)}`],
+    });
+  });
 });
 
-const partitionsOf = (versions: Readonly<Record<string, number>>) =>
-  new Map(Object.entries(versions).map(([name, version]) => [name, { version }]));
+const entry = (more: Partial<RecordedRestore> = {}): RecordedRestore => ({
+  what: 'hr',
+  into: 'hr',
+  backup: nameOf(24),
+  started: '2026-12-24T02:00:00.000Z',
+  isCopy: false,
+  earlierJob: '7 finished',
+  todo: ['rows', 'definitions'],
+  ...more,
+});
 
-describe('a restored table', () => {
-  const before = { p1: [5, 100], p2: [2, 7], p3: [9, 1] } as const;
-  const compare = (
-    versions: Readonly<Record<string, number>>,
-    rows: Readonly<Record<string, readonly [number, number]>>,
-  ) => compareRowCountsWithBackup({ name: 't', before }, { name: 't', partitions: partitionsOf(versions), rows });
+describe('a restore goes on', () => {
+  const job = (more: Partial<RestoreJob> = {}) =>
+    new Map([['hr', { id: 8, snapshot: 's', state: 'finished', finished: '', ...more } as const]]);
+  const goesOn = (world: Partial<RestoreWorld>) =>
+    decide('hr', { tables: tablesOf({ hr: ['people'] }), restores: [entry()], jobs: job(), ...world }).steps[0]
+      ?.resumes !== null;
 
-  it('is whole if each partition of the same version has as many rows', () => {
-    expect(compare({ p1: 5, p2: 2, p3: 9 }, { p1: [5, 100], p2: [2, 7], p3: [9, 1] })).toEqual({
-      equal: 3,
-      rows: 108,
-      unknown: 0,
-      lost: [],
-    });
+  it('if the record calls it unfinished, and its job is there or was seen to end', () => {
+    expect([
+      goesOn({}),
+      goesOn({ jobs: job({ id: -1, state: 'running' }), tables: tablesOf({ hr: [] }) }),
+      goesOn({ jobs: new Map(), restores: [entry({ digests: {} })] }),
+    ]).toEqual([true, true, true]);
   });
 
-  it('has lost rows if one has fewer, and if one is missing', () => {
-    expect(compare({ p1: 5, p2: 2 }, { p1: [5, 97], p2: [2, 7] })).toEqual({
-      equal: 1,
-      rows: 7,
-      unknown: 0,
-      lost: ['partition p1 has 97 of 100 rows', 'partition p3 is missing'],
-    });
+  it.each([
+    ['there is no record', { restores: [] }],
+    ['the record calls it finished', { restores: [entry({ todo: [] })] }],
+    ['the job is the one from before the record', { jobs: job({ id: 7 }) }],
+    ['the job is of another snapshot', { jobs: job({ snapshot: 'other' }) }],
+    ['the job was cancelled', { jobs: job({ state: 'cancelled' }) }],
+    ['StarRocks has forgotten the job', { jobs: new Map() }],
+    ['its tables were dropped', { tables: tablesOf({ hr: [] }) }],
+  ])('not if %s', (_, world) => expect(goesOn(world)).toBe(false));
+
+  it('with its own backup, although the half-restored cluster has made a newer one', () => {
+    const world = { backups: [backup(25), backup(24)], tables: tablesOf({ hr: ['people'] }), jobs: job() };
+    expect(decide('all', { ...world, restores: [entry()] }).backup.name).toBe(nameOf(24));
   });
 
-  it('is not judged by partitions that were written during the backup, or that nobody could count', () => {
-    expect(compare({ p1: 6, p2: 2, p3: 9 }, { p1: [6, 120], p2: [2, 7] })).toEqual({
-      equal: 1,
-      rows: 7,
-      unknown: 2,
-      lost: [],
-    });
+  it('without giving grants again if only the comparison is left', () => {
+    const world = { tables: tablesOf({ hr: ['people'] }), restores: [entry({ todo: ['rows'], digests: {} })] };
+    expect(decide('hr', world)).toMatchObject({ restoresDefinitions: false, steps: [{ resumes: { what: 'hr' } }] });
+  });
+});
+
+describe('the record of restores', () => {
+  const empty = newestRestoreRecord([], '1');
+
+  it("is the newest copy of this cluster's, whatever other machines have", () => {
+    const first = recordWithRestores(empty, [entry()]);
+    const second = recordWithRestores(first, [entry({ todo: [] })]);
+    const texts = [first, second, { ...second, cluster_id: '2', revision: 9 }].map(one => JSON.stringify(one));
+    expect(newestRestoreRecord(['', '{"format', 'null', ...texts, texts[0] ?? ''], '1')).toEqual(second);
+    expect(second.restores).toEqual([entry({ todo: [] })]);
   });
 
-  it('without partitions is found under its new name', () => {
-    const partitions = partitionsOf({ t_restored: 5 });
-    const now = { name: 't_restored', partitions, rows: { t_restored: [5, 3] as const } };
-    expect(compareRowCountsWithBackup({ name: 't', before: { t: [5, 4] } }, now).lost).toEqual([
-      'partition t has 3 of 4 rows',
-    ]);
+  it('drops an unfinished restore whose job another one replaces', () => {
+    const { restores } = recordWithRestores(recordWithRestores(empty, [entry()]), [entry({ what: 'hr.people' })]);
+    expect(restores.map(({ what }) => what)).toEqual(['hr.people']);
   });
 });

@@ -74,9 +74,73 @@ describe('a restore', () => {
   it('brings the data back if the bucket has lost the numbers of rows, and says that it compares nothing', async () => {
     await backUp();
     await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/rows.json`);
-    const { outcome, dangers } = await restore('sales.orders');
-    expect([outcome, dangers[0]]).toEqual(['differs', expect.stringContaining('no restored table is compared')]);
+    const { outcome, dangers, results } = await restore('sales.orders');
+    expect([outcome, dangers[0]]).toEqual(['differs', expect.stringContaining('is damaged: rows.json is missing')]);
+    expect(results).toContainEqual(expect.objectContaining({ name: 'sales.orders_restored', kind: 'not-compared' }));
     expect(starrocks.databases['sales']).toMatchObject({ orders_restored: 3 });
+  });
+
+  it('that cannot count ends with 2 and proves nothing, and the next run compares without another copy', async () => {
+    await backUp();
+    starrocks.refuse = sql => (sql.startsWith('SELECT 0 AS part') ? 'in the blacklist' : undefined);
+    const first = await restore('sales.orders');
+    expect([first.outcome, first.undone, first.results?.[0], (await manifests())[0]?.proven]).toMatchObject([
+      'differs',
+      true,
+      { kind: 'not-compared', message: expect.stringContaining('counting failed (in the blacklist)') },
+      false,
+    ]);
+    starrocks.refuse = () => undefined;
+    const second = await restore('sales.orders');
+    expect([second.outcome, second.beside, restores().length]).toEqual(['changed', 'sales.orders', 1]);
+  });
+
+  it('from a backup that could not count ends with 2, as that backup has', async () => {
+    starrocks.refuse = sql => (sql.includes('partitions_meta') ? 'deserialize chunk data failed' : undefined);
+    const made = await run();
+    expect([made.outcome, made.dangers[0]]).toEqual([
+      'differs',
+      expect.stringContaining('deserialize chunk data failed'),
+    ]);
+    starrocks.refuse = () => undefined;
+    expect(await restore('sales.orders')).toMatchObject({
+      outcome: 'differs',
+      results: [{ kind: 'not-compared' }, {}],
+    });
+  });
+
+  it('from a backup whose proof found other values needs its name, and never ends with 0', async () => {
+    starrocks.spoils = true;
+    await run();
+    const { name = '' } = (await manifests())[0] ?? {};
+    expect((await restore('hr')).outcome).toBe('refused');
+    const { outcome, results } = await restore('hr', name);
+    expect([outcome, results?.map(({ kind }) => kind)]).toEqual(['differs', ['damaged', 'not-compared', 'present']]);
+    expect(await manifests()).toMatchObject([{ proven: false }]);
+  });
+
+  it('of all that has finished is refused the second time, and sends no user and no grant again', async () => {
+    catalog.sql('CREATE USER fired', 'GRANT db_admin TO fired');
+    await backUp();
+    catalog.lose();
+    expect((await restore('all')).dangers.join()).toContain("'fired'@'%'");
+    fe.statements.length = 0;
+    expect((await restore('all')).outcome).toBe('refused');
+    expect(fe.statements.filter(sql => !/^(SHOW|SELECT)/.test(sql))).toEqual([]);
+  });
+
+  it('of a table that an earlier restore has brought makes a copy, although no row has changed since', async () => {
+    await backUp();
+    catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
+    await restore('sales.orders');
+    expect([(await restore('sales.orders')).beside, restores().length]).toEqual(['sales.orders', 2]);
+  });
+
+  it('sends no second RESTORE when the answer to the first is lost', async () => {
+    await backUp();
+    const answer = fe.answer;
+    fe.answer = sql => [answer(sql), 'cut' as const][Number(sql.startsWith('RESTORE'))] ?? [];
+    expect([(await restore('sales.orders')).outcome, restores().length]).toEqual(['changed', 1]);
   });
 
   it('names the tables that the backup lacks, before anybody agrees', async () => {
@@ -171,12 +235,27 @@ describe('a restore that was killed after its RESTORE', () => {
     expect(catalog.grantsOf('ROLE public')).toEqual(["GRANT SELECT ON TABLE sales.orders TO ROLE 'public'"]);
   });
 
-  it('has its rows counted by the next one, which does not blame the backup', async () => {
+  it('has its rows counted by the next one', async () => {
     catalog.lose();
     await killed('all');
     starrocks.lost.add('sales.orders');
     expect((await restore('all')).problems).toMatchObject([{ code: 'E_ROWS_LOST' }]);
-    expect((await manifests()).map(({ proven, damaged }) => [proven, damaged])).toEqual([[false, undefined]]);
+    expect((await manifests()).map(({ proven, damaged }) => [proven, damaged])).toMatchObject([
+      [false, { by: 'restore' }],
+    ]);
+  });
+
+  it.each([
+    ['written to', () => Object.assign(starrocks, { written: '2026-12-24 03:00:00' })],
+    ['altered', () => starrocks.schemaVersion++],
+  ])('vouches for no table that was %s since, and leaves its expiry alone', async (_, change) => {
+    catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
+    await killed('sales.orders');
+    change();
+    const { outcome, results } = await restore('sales.orders');
+    expect([outcome, results?.[0]?.kind]).toEqual(['differs', 'not-compared']);
+    expect(catalog.propertiesOf('sales.orders')['partition_ttl']).toBe('2 DAY');
+    expect((await restore('sales.orders')).steps[0]?.title).toBe('restore sales.orders as sales.orders_restored');
   });
 
   it('beside a table is checked before the swap is offered', async () => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
-import { backupListText } from '#deploy/features/backup/find-backups.ts';
+import { backupListText } from '#deploy/features/backup/list-backups.ts';
 import { runRestore } from '#deploy/features/backup/restore.ts';
 import {
   clusterWithBucket,

@@ -5,11 +5,8 @@ import {
   snapshotPartitionVersions,
   tablesWithGarbledNames,
 } from '#deploy/features/backup/bucket/snapshot-info.ts';
-import {
-  compareRowCountsWithBackup,
-  PLACEHOLDER_PARTITION_NAME,
-  readPartitions,
-} from '#deploy/features/backup/starrocks/partitions.ts';
+import { lostManifestPlaceholder } from '#deploy/features/backup/decide/manifest.ts';
+import { PLACEHOLDER_PARTITION_NAME, readPartitions } from '#deploy/features/backup/starrocks/partitions.ts';
 import { samplePartitionCandidates } from '#deploy/features/backup/starrocks/test-restore-data.ts';
 import type { ClusterSql } from '#deploy/remote/starrocks/cluster-sql.ts';
 
@@ -28,7 +25,7 @@ const infoOf = (
 /** Answers with rows of partitions_meta. */
 const sqlWith = (...rows: readonly (readonly [name: string, id: number, version: number, size: string])[]) =>
   ({
-    ask: async () =>
+    query: async () =>
       rows.map(([PARTITION_NAME, id, version, DATA_SIZE]) => ({
         TABLE_NAME: 'orders',
         PARTITION_NAME,
@@ -41,13 +38,18 @@ const sqlWith = (...rows: readonly (readonly [name: string, id: number, version:
   }) as unknown as ClusterSql;
 
 it('a partition of several parts has one version in the cluster and in a snapshot, and a size in both forms', async () => {
-  const info = infoOf({ orders: { p1: { ...part(8, 3), subPartitions: { 10: part(10, 2), 9: part(9, 3) } } } });
+  const info = infoOf({
+    orders: {
+      p1: { ...part(8, 3), subPartitions: { 10: part(10, 2), 9: part(9, 3) } },
+      [PLACEHOLDER_PARTITION_NAME]: part(11, 1),
+    },
+  });
   const now = await readPartitions(
     sqlWith(['p1', 9, 3, '118662'], ['p1', 10, 2, '3KB'], [PLACEHOLDER_PARTITION_NAME, 11, 1, '0']),
     'sales',
   );
   expect(snapshotPartitionVersions(info).get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10' }]]));
-  expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10', bytes: 39_554 + 1024 }]]));
+  expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10', bytes: 39_554 + 1024, written: '' }]]));
 });
 
 it('a spoilt name is found at a table, a partition, a rollup and a view, and a real question mark is none', () => {
@@ -77,26 +79,11 @@ it('a proof takes sizes from the bucket, and no partition whose size is unknown'
   const databases = { sales: { snapshot: 's', timestamp: '', as_of: '', tables: ['orders'] } };
   const samples = await samplePartitionCandidates(
     { sql: sqlWith(['truncated', 50, 1, '0']), bucket },
-    { databases },
-    { sales: { orders } },
+    { ...lostManifestPlaceholder('a'), databases },
+    new Map([['sales', { orders }]]),
   );
   expect(samples.map(({ partition, bytes }) => [partition, bytes])).toEqual([
     ['truncated', 2 ** 41 + 5],
     [null, 2 ** 41 + 13],
   ]);
-});
-
-it('a restored partition that the backup has no count of is unknown, and the one without rows of 0.3.0 is none', () => {
-  const partitions = new Map([
-    ['p1', { version: 2 }],
-    ['busy', { version: 9 }],
-  ]);
-  const before = { p1: [2, 30], [PLACEHOLDER_PARTITION_NAME]: [1, 0] } as const;
-  const now = { name: 'orders', partitions, rows: { p1: [2, 30], busy: [9, 5] } as const };
-  expect(compareRowCountsWithBackup({ name: 'orders', before }, now)).toEqual({
-    equal: 1,
-    rows: 30,
-    unknown: 1,
-    lost: [],
-  });
 });

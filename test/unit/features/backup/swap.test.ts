@@ -1,17 +1,27 @@
 import { beforeEach, expect, it } from 'vitest';
 import { confirmationQuestion } from '#deploy/report/run-screen.ts';
-import { clusterWithBucket, fe, play, restored, starrocks } from './cluster-with-bucket.ts';
+import { clusterWithBucket, fe, play, restored, restoreRecords, run, starrocks } from './cluster-with-bucket.ts';
 import { PlayedCatalog } from './played-catalog.ts';
 
 clusterWithBucket();
 let catalog: PlayedCatalog;
-beforeEach(() => {
+beforeEach(async () => {
   catalog = new PlayedCatalog();
-  starrocks.databases = { sales: { orders: 5, orders_restored: 3 } };
+  starrocks.databases = { sales: { orders: 3 } };
+  await run();
+  starrocks.databases = { sales: { orders: 5 } };
+  await restoreBeside();
 });
+
+async function restoreBeside() {
+  const report = await restored({ what: 'sales.orders' });
+  fe.statements.length = 0;
+  return report;
+}
 
 const swap = (what = 'sales.orders', dryRun = false) => restored({ what, task: 'swap' }, { dryRun });
 const changes = () => fe.statements.filter(sql => /^(ALTER|GRANT|DROP)/.test(sql));
+const refuseCounts = (sql: string) => (sql.startsWith('SELECT 0 AS part') ? 'in the blacklist' : undefined);
 const SWAPPED = { sales: { orders: 3, orders_replaced: 5 } };
 
 it('names the table and both numbers of rows in its question, and changes nothing before the answer', async () => {
@@ -55,7 +65,7 @@ it('keeps the colocation of the old table, and tells how its expiry starts again
     'changed',
     { colocate_with: 'g1', replication_num: '3' },
   ]);
-  expect(dangers[0]).toContain("ALTER TABLE `sales`.`orders` SET ('partition_ttl' = '2 DAY');");
+  expect(dangers.at(-1)).toContain("ALTER TABLE `sales`.`orders` SET ('partition_ttl' = '2 DAY');");
 });
 
 it('names a colocation that StarRocks refuses', async () => {
@@ -93,6 +103,35 @@ it.each([
     [`${what} was not replaced: ${why}.`],
     [],
   ]);
+});
+
+it.each([
+  ['was emptied', () => Object.assign(starrocks.databases['sales'] ?? {}, { orders_restored: 0 }), 'has changed since'],
+  ['has lost a column', () => starrocks.columns.pop(), 'has changed since'],
+  ['is in no record', () => restoreRecords.clear(), 'was not found equal'],
+])('is refused if the copy %s', async (_, change, why) => {
+  change();
+  expect([(await swap()).problems, changes()]).toMatchObject([[{ message: expect.stringContaining(why) }], []]);
+});
+
+it.each([
+  ['has lost rows', () => starrocks.lost.add('sales.orders_restored'), 'failed'],
+  ['could not be counted', () => Object.assign(starrocks, { refuse: refuseCounts }), 'differs'],
+])('is neither offered nor done if the copy %s', async (_, spoil, outcome) => {
+  catalog.sql('DROP TABLE IF EXISTS `sales`.`orders_restored` FORCE');
+  spoil();
+  const report = await restoreBeside();
+  expect([report.outcome, report.beside, report.dangers.join()]).toEqual([
+    outcome,
+    undefined,
+    expect.not.stringContaining('--swap'),
+  ]);
+  expect([(await swap()).outcome, changes()]).toEqual(['refused', []]);
+});
+
+it('names a right that only the copy had', async () => {
+  catalog.sql('CREATE USER ann', 'GRANT SELECT ON TABLE sales.orders_restored TO USER ann');
+  expect((await swap()).dangers[0]).toContain("GRANT SELECT ON TABLE `sales`.`orders` TO USER 'ann'@'%'");
 });
 
 it('does not begin while a deploy runs', async () => {

@@ -1,13 +1,14 @@
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import type { RunReport } from '../report/run-report.ts';
+import { rejectHostOrServiceFilter } from '../run/chosen-hosts.ts';
 import type { ProgressCallback } from '../run/converge-types.ts';
 import { prepareRun, type RunInput } from '../run/prepare-run.ts';
 import { executeRun } from '../run/run.ts';
 import type { RunOptions } from '../run/run-state.ts';
-import { backUp } from './backup/back-up.ts';
+import { runBackup } from './backup/back-up.ts';
 import { checkBackupStatus } from './backup/backup-status.ts';
-import { type RestoreRequest, restore } from './backup/restore.ts';
-import { testRestoreNewestBackup } from './backup/test-restore.ts';
+import { type RestoreRequest, runRestore } from './backup/restore.ts';
+import { runTestRestore } from './backup/test-restore.ts';
 import { changePassword, type NewPassword } from './password/change-password.ts';
 
 /** The input of any command that runs against a cluster, including options that only one command reads. */
@@ -42,10 +43,12 @@ export async function dispatchClusterCommand(
 ): Promise<RunReport> {
   switch (input.mode) {
     case 'backup':
-      return (input.prove === true ? testRestoreNewestBackup : backUp)(input, env, onProgress, signal);
     case 'restore': {
-      const { what = '', from = '', task = 'data' } = input;
-      return restore(input, { what, from, task }, env, onProgress, signal);
+      const { mode, what = '', from = '', task = 'data' } = input;
+      rejectHostOrServiceFilter(input, `A ${mode} is of the whole cluster, and not of some hosts.`);
+      const options = await prepareRun(input, env, onProgress, signal);
+      if (mode === 'restore') return runRestore(options, { what, from, task });
+      return input.prove === true ? runTestRestore(options) : runBackup(options);
     }
     case 'password': {
       const newPassword = (await input.getNewPassword?.()) ?? { variable: null, value: null };

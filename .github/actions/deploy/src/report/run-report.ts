@@ -8,6 +8,7 @@ import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { ExpectedMemberChanges } from '../planner/world/member-rows.ts';
 import type { Step } from '../planner/world/step.ts';
+import type { ItemResult } from './item-result.ts';
 import type { MachineState } from './machine-table.ts';
 
 /**
@@ -111,6 +112,8 @@ export interface RunReport {
    * separate copy, which can be swapped in.
    */
   readonly beside?: string;
+  /** For `backup` and `restore`: how each table and definition has ended. The outcome follows from these. */
+  readonly results?: readonly ItemResult[];
   /** Set if a backup or a restore ran all its steps but left work that the user has to finish by hand. */
   readonly undone?: true;
   /** The StarRocks release before an upgrade or a downgrade; absent if the release does not change. */

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { renderBackupPrometheusRules } from '../../features/backup/backup-metrics.ts';
-import { backupListText, listBackups } from '../../features/backup/find-backups.ts';
+import { backupListText, listBackups } from '../../features/backup/list-backups.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import {

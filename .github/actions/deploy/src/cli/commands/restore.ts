@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { DeployError } from '../../base/error.ts';
-import { backupContentsText, listBackups } from '../../features/backup/find-backups.ts';
+import { backupContentsText, listBackups } from '../../features/backup/list-backups.ts';
 import { canPromptUser } from '../ask.ts';
 import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import {

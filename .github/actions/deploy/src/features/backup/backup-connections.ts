@@ -1,12 +1,38 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
+import { parseStarRocksByteSize } from '../../planner/world/gates.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import { unknownWithReason, type World } from '../../planner/world/world.ts';
+import { type ClusterStatusRows, unknownWithReason, type World } from '../../planner/world/world.ts';
+import { readRestoreRecords } from '../../remote/machine/history.ts';
 import { ClusterSql } from '../../remote/starrocks/cluster-sql.ts';
+import { checkStorage } from '../../remote/starrocks/storage-check.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
-import { ClusterMachines } from '../../run/cluster-machines.ts';
+import { releaseLocksAndDisconnect } from '../../run/cancellation.ts';
+import { ClusterMachines, initialObservedState } from '../../run/cluster-machines.ts';
+import { lockHosts } from '../../run/locks.ts';
 import type { RunOptions } from '../../run/run-state.ts';
+import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
 import { openBackupBucket } from './backup-status.ts';
 import type { BackupBucket } from './bucket/backup-bucket.ts';
+import { FeMetadataCopier } from './bucket/fe-metadata.ts';
+import { type ClusterIdentity, clusterIdentity } from './decide/manifest.ts';
+import { refuseIfReleaseLogsBucketKeys, uploadByFrontend } from './starrocks/backup-repository.ts';
+import type { BackupSql } from './starrocks/partitions.ts';
+
+/** The facts about a cluster that a backup or a restore needs. */
+interface ObservedCluster {
+  readonly identity: ClusterIdentity;
+  /** The release of the leader. */
+  readonly release: string;
+  /** The number of living BEs that can hold replicas, and the free bytes of the fullest. */
+  readonly backends: number;
+  readonly freeBytes: number;
+  /** The number of replicas for a table whose own is not known. StarRocks would ask for three, even of one BE. */
+  readonly replicas: number;
+}
+
+/** All that a backup or a restore can see and change. */
+export type BackupAccess = Omit<Pick<BackupConnections, keyof BackupConnections>, 'machines' | 'hosts'>;
 
 /** How long SQL statements are retried. A leader election takes up to 50 s, and an FE's restart about as long. */
 const GAP = { limitMs: 120_000, pauseMs: 1000 };
@@ -19,14 +45,18 @@ export class BackupConnections {
   readonly settings: VolumeSettings;
   readonly machines: ClusterMachines;
   readonly bucket: BackupBucket;
-  readonly sql: ClusterSql;
+  readonly sql: BackupSql;
+  readonly metadata: Pick<FeMetadataCopier, 'beginUpload' | 'prepareDownload'>;
   /** The state of each machine when this run last read it. */
   hosts: World['hosts'] = {};
+  readonly #options: RunOptions;
+  #rows: ClusterStatusRows | null = null;
 
   /** @throws DeployError if cluster.yaml names no place for backups */
   constructor(options: RunOptions, gap = GAP) {
     const { cluster } = options.desired;
     const { user = ROOT_USER, fe_ports, timeouts } = cluster;
+    this.#options = options;
     this.machines = new ClusterMachines(options);
     const { live } = this.machines;
     const { settings, bucket } = openBackupLocation(options, this.machines);
@@ -50,6 +80,7 @@ export class BackupConnections {
         return true;
       },
     });
+    this.metadata = new FeMetadataCopier(options, this);
   }
 
   /** Connects to every machine, also to those whose connection has broken. */
@@ -57,7 +88,116 @@ export class BackupConnections {
     for (const address of this.machines.connections.addresses) this.machines.connections.disconnect(address);
     this.hosts = await this.machines.observeMachines();
   }
+
+  /**
+   * Connects to the machines, and finds the leader.
+   * @throws DeployError E_NO_LEADER, or the reason why no machine was reached, or E_BACKUP if StarRocks would log the
+   * bucket's keys
+   */
+  async observe(): Promise<void> {
+    const [{ live, unreached }, { mode, onProgress }] = [this.machines, this.#options];
+    onProgress({ host: null, service: null, doing: 'observing' });
+    this.sql.close();
+    await this.connect();
+    const rows = await live.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
+    if (rows.known) {
+      this.#rows = rows.value;
+      return refuseIfReleaseLogsBucketKeys(this.cluster.release, this.settings);
+    }
+    const [first] = live.frontends().length === 0 ? unreachedMachineProblems(unreached, null) : [];
+    if (first !== undefined) throw new DeployError({ ...first, step: mode });
+    throw new DeployError({
+      code: 'E_NO_LEADER',
+      message: `No ${mode} was begun, because ${rows.reason}.`,
+      hint: 'Start the FEs that are down. `npm run repair -- diagnose` says why they are.',
+    });
+  }
+
+  /** The cluster as `observe` has found it. After `connect` alone, only the disks of the machines tell its id. */
+  get cluster(): ObservedCluster {
+    const { version, default_replication_num } = this.#options.desired.cluster;
+    const { frontends = null, backends = [] } = this.#rows ?? {};
+    const storing = backends.filter(be => be.alive && be.computes !== true);
+    return {
+      identity: clusterIdentity(frontends, this.hosts),
+      release: frontends?.find(({ role }) => role === 'LEADER')?.version ?? version,
+      backends: storing.length,
+      freeBytes: Math.min(...storing.map(({ raw }) => parseStarRocksByteSize(raw['AvailCapacity'] ?? '') ?? 0)),
+      replicas: Math.max(1, Math.min(default_replication_num, storing.length)),
+    };
+  }
+
+  get unreached(): ClusterMachines['unreached'] {
+    return this.machines.unreached;
+  }
+
+  /** Tests that the machine of an FE can write to the bucket. @throws DeployError E_STORAGE if it cannot */
+  async tryBucket(): Promise<void> {
+    const { desired, onProgress } = this.#options;
+    onProgress({ host: null, service: null, doing: 'trying the bucket' });
+    const [ask] = this.machines.live.frontends();
+    const timeoutMs = desired.cluster.timeouts.query * 1000;
+    if (ask !== undefined)
+      await checkStorage(ask, this.settings, { key: 'backup', timeoutMs }, uploadByFrontend(this.sql, this.settings));
+  }
+
+  /**
+   * Runs `work` while holding the cluster's lock, so that no deploy runs meanwhile. A StarRocks job that `work` starts
+   * may outlast the lock, but a later deploy waits for such a job.
+   * @param touched the addresses of the machines that `work` changes
+   */
+  async underLock<T>(work: () => Promise<T>, touched: readonly string[] = []): Promise<T> {
+    const lock = () => lockHosts(this.#options, this.machines, initialObservedState(this.hosts, this.#rows), touched);
+    try {
+      await lock().catch(async error => {
+        if (!(error instanceof DeployError) || /^E_(LOCKED|NO_MAJORITY)$/.test(error.problem.code)) throw error;
+        // Reconnect before locking: an SSH connection may have broken during the hours of work.
+        await this.connect();
+        await lock();
+      });
+      if (this.#options.signal.aborted) throw new DeployError(BEFORE_LOCK);
+      return await work();
+    } finally {
+      await this.machines.releaseAll();
+    }
+  }
+
+  /** Returns the record of restores that each FE machine has. Under the lock, only the locked majority is asked. */
+  readRestores(): Promise<string[]> {
+    const { locked, connections } = this.machines;
+    const asked = this.#options.desired.cluster.hosts.filter(({ address, fe }) =>
+      locked.size > 0 ? locked.has(address) : fe !== null && this.hosts[address]?.known === true,
+    );
+    return readRestoreRecords(connections, asked);
+  }
+
+  /** Writes the record of restores to the machines that `underLock` has locked: a majority of those with an FE. */
+  async writeRestores(text: string): Promise<void> {
+    for (const host of this.#options.desired.cluster.hosts)
+      if (this.machines.locked.has(host.address)) await (await this.machines.open(host)).writeRestores(text);
+  }
+
+  writePrometheusRules(hosts: readonly CompiledHost[], text: string): Promise<void> {
+    const write = async () => {
+      for (const host of hosts) await (await this.machines.open(host)).writeBackups(text);
+    };
+    return this.underLock(
+      write,
+      hosts.map(({ address }) => address),
+    );
+  }
+
+  close(): Promise<void> {
+    this.sql.close();
+    return releaseLocksAndDisconnect(this.machines, this.#options.signal);
+  }
 }
+
+const BEFORE_LOCK = {
+  code: 'E_CANCELLED',
+  message: 'The run was cancelled before StarRocks began the next job.',
+  hint: 'Run it again.',
+} as const;
 
 /**
  * The pauses between retries of a failed bucket request. They add up to two minutes, which is cheaper than repeating a

@@ -13,7 +13,7 @@ import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/stor
 import type { ClusterMachines } from '../../run/cluster-machines.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';
 import { BackupBucket } from './bucket/backup-bucket.ts';
-import type { BucketClientOptions } from './bucket/bucket-client.ts';
+import { BucketClient, type BucketClientOptions } from './bucket/bucket-client.ts';
 import {
   type Backup,
   backupHealth,
@@ -30,7 +30,10 @@ export function openBackupBucket(
   patience: Pick<BucketClientOptions, 'pausesMs' | 'signal'> = {},
 ): BackupBucket {
   const machines = () => connections.addresses.flatMap(address => connections.ask(address) ?? []);
-  return new BackupBucket(settings, { machines, cluster, timeoutMs: timeouts.query * 1000, ...patience });
+  return new BackupBucket(
+    new BucketClient(settings, { machines, timeoutMs: timeouts.query * 1000, ...patience }),
+    cluster,
+  );
 }
 
 /** Reports late or flawed backups. Reads the bucket, because the machines keep no record of backups. */

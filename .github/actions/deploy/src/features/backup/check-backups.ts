@@ -1,9 +1,11 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError, makeProblem } from '../../base/error.ts';
+import type { ItemResult } from '../../report/item-result.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import { checkBackupFolder, checkSnapshotFiles } from './bucket/snapshot-files.ts';
+import { lostDataHint } from './decide/choose-backup.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,
@@ -65,7 +67,7 @@ function faultsText({ data, others }: Faults): string | null {
 
 /**
  * Checks that the bucket has all files of a backup, and writes or removes the object that marks the backup as damaged.
- * Newly found damage is added to the run's problems.
+ * Newly found damage is among the run's results.
  * @returns the backup with its current damage
  */
 export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup): Promise<Backup> {
@@ -86,7 +88,8 @@ export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup):
   if (why !== before?.why || before.by !== 'check') {
     const hint = `It no longer counts, and older backups stay in its place. ${LIFECYCLE_HINT}`;
     const message = `The backup ${name} is damaged: ${why}.`;
-    run.problems.push(makeProblem({ code: 'E_ROWS_LOST', step: 'check', message, hint }));
+    const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'check', message, hint });
+    run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
     await writeDamageMark(run, name, damaged);
   }
   return { ...backup, damaged };
@@ -104,13 +107,14 @@ interface NeededTables {
 /**
  * Checks that the bucket has every file that a restore needs: StarRocks waits for ever for some missing files, and
  * silently skips others. Damage elsewhere in the backup is reported, but does not stop the restore.
+ * @returns the backup with the damage that is known now
  * @throws DeployError E_ROWS_LOST, with the newest other backup that has the table
  */
 export async function checkBackupFilesBeforeRestore(
   run: BackupOrRestoreRun,
-  backup: BackupManifest & Partial<Backup>,
+  backup: Backup,
   plan: readonly NeededTables[],
-): Promise<void> {
+): Promise<Backup> {
   const { name, damaged } = backup;
   const tablesOf = ({ from, tables }: NeededTables): string[] | null =>
     tables.length === backup.databases[from]?.tables.length ? null : tables.map(table => table.from);
@@ -120,34 +124,18 @@ export async function checkBackupFilesBeforeRestore(
     await writeDamageMark(run, name, { why, by: 'check' });
   const [lost] = faults.data;
   if (lost !== undefined) {
+    const catalog = { backups: await run.backups(), source: run.options.source };
     throw new DeployError({
       code: 'E_ROWS_LOST',
       step: 'check',
       message: `Nothing was restored, because the backup ${name} is damaged: ${why}.`,
-      hint: `${await suggestAlternativeBackup(run, backup, lost.of)} ${LIFECYCLE_HINT}`,
+      hint: `${lostDataHint(catalog, backup, lost.of)} ${LIFECYCLE_HINT}`,
     });
   }
-  if (why !== null) run.undone.push(`The backup ${name} is damaged: ${why}. ${LIFECYCLE_HINT}`);
-  else if (damaged !== undefined) run.notes.push(`The backup ${name} is marked as damaged: ${damaged.why}.`);
-}
-
-/**
- * Returns a sentence that names the newest other backup of the same cluster that has a table or a database.
- * @param what `sales.orders` or `sales`
- */
-export async function suggestAlternativeBackup(
-  run: BackupOrRestoreRun,
-  backup: BackupManifest,
-  what: string,
-): Promise<string> {
-  const has = ({ databases }: Backup): boolean =>
-    Object.entries(databases).some(([name, { tables }]) => name === what || tables.some(t => `${name}.${t}` === what));
-  const others = (await run.backups()).filter(one => one.name !== backup.name && one.damaged === undefined && has(one));
-  const other = others.find(({ cluster_id: id = backup.cluster_id }) => id === backup.cluster_id) ?? others[0];
-  if (other === undefined) return `No other backup has ${what}. Tables that have all their files come back one by one.`;
-  const { source } = run.options;
-  const from = source === undefined ? other.name : `${source.location}/${source.cluster}/${other.name}`;
-  return `The newest other backup that has ${what} is ${other.name}: add \`--from ${from}\`.`;
+  if (why === null || damaged !== undefined) return backup;
+  const message = `The backup ${name} is damaged: ${why}. ${LIFECYCLE_HINT}`;
+  run.addResults([{ item: 'backup', name, kind: 'damaged', message }]);
+  return { ...backup, damaged: { why, by: 'check' } };
 }
 
 /**
@@ -157,15 +145,29 @@ export async function suggestAlternativeBackup(
 export const markBackupDamaged = (run: BackupOrRestoreRun, name: string, why: string): Promise<void> =>
   writeDamageMark(run, name, { why, by: 'restore' });
 
-/** Writes the object that marks a backup as damaged. If the bucket refuses the write, the report gets a note. */
 async function writeDamageMark(run: BackupOrRestoreRun, name: string, damage: BackupDamage): Promise<void> {
-  if (run.isReadOnly || run.options.dryRun) return;
-  try {
-    await run.writeJson(`${name}/${BACKUP_FILE_NAMES.damaged}`, { format: 1, at: new Date().toISOString(), ...damage });
-  } catch (error) {
-    if (!(error instanceof DeployError)) throw error;
-    run.notes.push(`The bucket does not know yet that the backup ${name} is damaged. ${error.problem.message}`);
-    return;
-  }
-  await publishBackupMetrics(run);
+  const note = `The bucket does not know yet that the backup ${name} is damaged.`;
+  if (await writeMark(run, `${name}/${BACKUP_FILE_NAMES.damaged}`, damage, note)) await publishBackupMetrics(run);
 }
+
+/**
+ * Records in the bucket that tables of this backup have come back whole.
+ * @param values the tables whose values were compared with the original too
+ */
+export async function markBackupProven(
+  run: BackupOrRestoreRun,
+  { name }: Backup,
+  results: readonly ItemResult[],
+  values: readonly string[] = [],
+): Promise<void> {
+  const rows = Object.fromEntries(results.flatMap(one => ('rows' in one ? [[one.name, one.rows]] : [])));
+  const note = 'The bucket does not know yet that this backup has proven itself.';
+  await writeMark(run, `${name}/${BACKUP_FILE_NAMES.proof}`, { rows, values }, note);
+}
+
+/** @returns whether the object was written. If the bucket refuses, the report gets `note` */
+const writeMark = async (run: BackupOrRestoreRun, object: string, content: object, note: string): Promise<boolean> =>
+  run.writesToBucket &&
+  run.attempt(note, () =>
+    run.connected.bucket.writeJson(object, { format: 1, at: new Date().toISOString(), ...content }),
+  );

@@ -1,6 +1,6 @@
 import { publishBackupMetrics } from './backup-metrics.ts';
-import { type BackupOrRestoreRun, utcMinuteText } from './backup-or-restore-run.ts';
-import { type Backup, backupName } from './decide/manifest.ts';
+import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
+import { type Backup, backupName, utcMinuteText } from './decide/manifest.ts';
 import { finalizeBackup } from './new-backup.ts';
 import { enableClusterSnapshots, newestClusterSnapshot } from './starrocks/cluster-snapshots.ts';
 
@@ -9,17 +9,16 @@ import { enableClusterSnapshots, newestClusterSnapshot } from './starrocks/clust
  * does not work for tables on object storage. Records the newest snapshot in the bucket, so that its age is reported
  * like that of a backup.
  */
-export async function snapshotCluster(run: BackupOrRestoreRun): Promise<void> {
+export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConclusion> {
   const { connected, options, notes } = run;
   const { bucket, sql, settings } = connected;
   let newest = await newestClusterSnapshot(sql, settings);
   run.plan([{ title: 'keep snapshots of the cluster', reason: 'its data is on object storage' }]);
-  run.headline = `StarRocks would keep a snapshot of the cluster in ${settings.location}`;
   const before = await run.backups();
-  if (options.dryRun) return;
-  await run.tryBucket();
-  await run.runSteps([settings], 'E_BACKUP', async () => {
-    await run.underLock(() => enableClusterSnapshots(sql, settings, bucket.isByPath));
+  if (options.dryRun) return { headline: `StarRocks would keep a snapshot of the cluster in ${settings.location}` };
+  await connected.tryBucket();
+  await run.step([{ item: 'backup', name: 'the snapshot of the cluster' }], async () => {
+    await connected.underLock(() => enableClusterSnapshots(sql, settings, bucket.isByPath));
     newest = await newestClusterSnapshot(sql, settings);
     if (newest === null) {
       notes.push('StarRocks makes the first snapshot within half an hour. Run this again then.');
@@ -29,12 +28,13 @@ export async function snapshotCluster(run: BackupOrRestoreRun): Promise<void> {
     if (before.every(one => one.name !== name))
       await finalizeBackup(run, { name, repository: '', missing: [], cluster_snapshot: newest.path }, new Map());
     await deleteOlderSnapshotRecords(run, before, name);
-    return `as of ${utcMinuteText(newest.made.toISOString())}`;
+    return `as of ${utcMinuteText(newest.made)}`;
   });
-  run.headline = `StarRocks ${newest === null ? 'has yet to make' : 'keeps'} a snapshot of the cluster in ${settings.location}`;
   notes.push(SNAPSHOT_LIMITS_NOTE);
   await publishBackupMetrics(run);
-  run.doing(null);
+  return {
+    headline: `StarRocks ${newest === null ? 'has yet to make' : 'keeps'} a snapshot of the cluster in ${settings.location}`,
+  };
 }
 
 /** Deletes the records of older cluster snapshots, because StarRocks keeps only the newest snapshot. */

@@ -1,7 +1,9 @@
 import { DeployError } from '../../base/error.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
+import { type BackupBucket, summarizeDefinitions } from './bucket/backup-bucket.ts';
 import { recordSnapshotFiles } from './bucket/snapshot-files.ts';
 import { checkBackupFiles } from './check-backups.ts';
+import type { RowCounts } from './decide/compare-table.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,
@@ -10,13 +12,12 @@ import {
   type CopiedDatabase,
   MANIFEST_FORMAT_VERSION,
 } from './decide/manifest.ts';
-import type { RowCounts } from './starrocks/partitions.ts';
 
 /**
  * Returns a name for a new backup, made from its start time. If the bucket already has a folder of that name, perhaps
  * from another cluster, the time is advanced by seconds until the name is free.
  */
-export async function unusedBackupName({ connected: { bucket } }: BackupOrRestoreRun, begun: Date): Promise<string> {
+export async function unusedBackupName(bucket: BackupBucket, begun: Date): Promise<string> {
   for (let at = begun.getTime(); ; at += 1000) {
     const name = backupName(new Date(at));
     if ((await bucket.names(`${name}/`)).length === 0) return name;
@@ -39,7 +40,7 @@ const WRITTEN_LATER: readonly string[] = [
 
 /**
  * Completes a backup by listing its files and writing its manifest. Then reads the backup back from the bucket, and
- * checks that all files are there. Any damage is added to the run's problems.
+ * checks that all files are there. Any damage is among the run's results.
  * @throws DeployError E_STORAGE
  */
 export async function finalizeBackup(
@@ -47,29 +48,31 @@ export async function finalizeBackup(
   about: ManifestFields,
   copies: ReadonlyMap<string, CopiedDatabase & { readonly rows: RowCounts }>,
 ): Promise<Backup> {
-  const { bucket, settings } = run.connected;
+  const { bucket, settings, cluster } = run.connected;
   const { name } = about;
   const databases: [string, CopiedDatabase][] = [];
-  for (const [database, { snapshot, timestamp, as_of, tables, rows }] of copies) {
+  for (const [database, { snapshot, timestamp, as_of, tables, schemas = {}, uncounted = {}, rows }] of copies) {
     run.doing(`listing the files of ${database}`);
     const files = await recordSnapshotFiles({ bucket, backup: name, snapshot }, rows);
-    databases.push([database, { snapshot, timestamp, as_of, tables, files }]);
+    databases.push([database, { snapshot, timestamp, as_of, tables, schemas, uncounted, files }]);
   }
   run.doing('writing the manifest');
   const counts = Object.fromEntries([...copies].map(([database, { rows }]) => [database, rows]));
-  await run.writeJson(`${name}/${BACKUP_FILE_NAMES.rows}`, counts);
+  await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.rows}`, counts);
   const objects = (await bucket.objects(`${name}/`)).filter(one => !WRITTEN_LATER.includes(one.name) && one.size > 0);
-  const { cluster } = run.options.desired.cluster;
-  await bucket.writeManifest({
+  const manifest: BackupManifest = {
     format: MANIFEST_FORMAT_VERSION,
-    cluster,
-    cluster_id: run.clusterId,
-    release: run.release,
+    cluster: run.options.desired.cluster.cluster,
+    cluster_id: cluster.identity.id ?? '',
+    release: cluster.release,
     ...about,
     databases: Object.fromEntries(databases),
     objects,
-  });
-  const found = (await run.backups()).find(one => one.name === name && one.cluster_id === run.clusterId);
+  };
+  const hasDefinitions = about.cluster_snapshot === undefined;
+  const summary = hasDefinitions && summarizeDefinitions(manifest, await bucket.definitionsOf(manifest));
+  await bucket.writeManifest({ ...manifest, ...summary });
+  const found = (await run.backups()).find(one => one.name === name && one.cluster_id === manifest.cluster_id);
   if (found === undefined) {
     throw new DeployError({
       code: 'E_STORAGE',
@@ -77,7 +80,5 @@ export async function finalizeBackup(
       hint: 'Do not rely on it. Check that the keys may list this folder, and that the service lists new objects at once.',
     });
   }
-  const checked = await checkBackupFiles(run, found);
-  run.checked.add(name);
-  return checked;
+  return checkBackupFiles(run, found);
 }

@@ -5,13 +5,11 @@ import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import { filesOfResumableBackups } from './bucket/unfinished-backup.ts';
 import { checkBackupFiles } from './check-backups.ts';
+import { backupsBeyondRetention } from './decide/decide-backup.ts';
 import {
-  type Backup,
   backupStartTime,
   describeBackupDefect,
-  goodBackups,
   markBackupsOfOtherClusters,
-  selectionIncludesDatabases,
   snapshotNamesOf,
 } from './decide/manifest.ts';
 import { snapshotStartTime } from './starrocks/snapshot-job.ts';
@@ -19,50 +17,44 @@ import { snapshotStartTime } from './starrocks/snapshot-job.ts';
 /**
  * Ends a backup run: checks the files of the backups to keep, deletes the other backups and the files of failed runs,
  * and updates Prometheus.
+ * @param checked the name of a backup whose files this run has just checked
  * @throws DeployError E_STORAGE if a backup cannot be checked; nothing is deleted then
  */
-export async function checkAndPruneBackups(run: BackupOrRestoreRun): Promise<void> {
-  const keep = run.options.desired.cluster.backup?.keep ?? Number.POSITIVE_INFINITY;
+export async function checkAndPruneBackups(run: BackupOrRestoreRun, checked: string | null): Promise<void> {
+  const keep = run.options.desired.cluster.backup?.keep;
   const all = (await run.backups()).filter(one => one.foreign !== true);
-  const flawed: string[] = [];
   // Check the newest backup first: if it turns out to be damaged, an older one must be kept in its place.
   for (const [at, one] of all.entries()) {
-    if (run.checked.has(one.name) || backupsBeyondRetention(all, keep).includes(one)) continue;
+    if (one.name === checked || backupsBeyondRetention(all, keep).includes(one)) continue;
     const now = await checkBackupFiles(run, one);
     all[at] = now;
     const isTold = now.damaged !== undefined && now.damaged.why !== one.damaged?.why;
     if (describeBackupDefect(now) !== null && !isTold)
-      flawed.push(`The backup ${now.name} does not count. It ${describeBackupDefect(now)}.`);
+      run.advice.push(`The backup ${now.name} does not count. It ${describeBackupDefect(now)}.`);
   }
-  run.advice.push(...flawed);
   // Delete no old backup if this run found a damaged one. Marking it as damaged in the bucket may have failed, and it
   // would then count as a good replacement for an older backup.
-  const isBad = run.problems.some(({ code }) => code === 'E_ROWS_LOST');
-  if (!isBad) await deleteOldBackups(run, keep);
-  await deleteFailedRunFiles(run);
+  if (run.results.every(({ kind }) => kind !== 'lost'))
+    await run.attempt('Old backups stay until the next run.', () => deleteOldBackups(run, keep));
+  await run.attempt('The files of failed runs stay until the next run.', () => deleteFailedRunFiles(run));
   await publishBackupMetrics(run);
 }
 
-/** Deletes the backups beyond `keep`. A failure does not affect the new backup, and the next run tries again. */
-async function deleteOldBackups(run: BackupOrRestoreRun, keep: number): Promise<void> {
-  const { bucket, sql } = run.connected;
+async function deleteOldBackups(run: BackupOrRestoreRun, keep: number | undefined): Promise<void> {
+  const { connected } = run;
+  const { bucket, sql } = connected;
   run.doing('deleting old backups');
-  try {
-    if (backupsBeyondRetention(await run.backups(), keep).length > 0) {
-      await run.underLock(async () => {
-        // Delete nothing while a backup or restore job runs: another run may be restoring one of the old backups, or
-        // resuming one of their snapshots.
-        if ((await countRunningBackups(sql)).size > 0) throw new DeployError(BUSY);
-        const old = backupsBeyondRetention(await run.backups(), keep);
-        for (const one of old) await bucket.retire(one);
-        run.advice.push(`${plural(old.length, 'old backup was', 'old backups were')} deleted.`);
-      });
-    }
-    await bucket.deleteRetired();
-  } catch (error) {
-    if (!(error instanceof DeployError) || run.options.signal.aborted) throw error;
-    run.notes.push(`Old backups stay until the next run. ${error.problem.message}`);
+  if (backupsBeyondRetention(await run.backups(), keep).length > 0) {
+    await connected.underLock(async () => {
+      // Delete nothing while a backup or restore job runs: another run may be restoring one of the old backups, or
+      // resuming one of their snapshots.
+      if ((await countRunningBackups(sql)).size > 0) throw new DeployError(BUSY);
+      const old = backupsBeyondRetention(await run.backups(), keep);
+      for (const one of old) await bucket.retire(one);
+      run.advice.push(`${plural(old.length, 'old backup was', 'old backups were')} deleted.`);
+    });
   }
+  await bucket.deleteRetired();
 }
 
 const BUSY = {
@@ -70,22 +62,6 @@ const BUSY = {
   message: 'Another backup or a restore is running.',
   hint: 'The next backup deletes them.',
 } as const;
-
-/**
- * Returns this cluster's backups that can be deleted because at least `keep` newer good backups cover the same
- * databases. Incomplete, damaged and empty backups do not count as good, because an older backup may hold the last copy
- * of a table. The newest backup that passed a test restore is never returned.
- * @param all all backups, the newest first
- */
-export function backupsBeyondRetention(all: readonly Backup[], keep: number): Backup[] {
-  const own = all.filter(one => one.foreign !== true);
-  const proven = own.find(one => one.proven && one.damaged === undefined);
-  const replacing = (old: Backup): Backup[] =>
-    goodBackups(own.slice(0, own.indexOf(old))).filter(
-      ({ databases, chosen }) => Object.keys(databases).length > 0 && selectionIncludesDatabases(chosen, old.chosen),
-    );
-  return own.filter(one => one !== proven && replacing(one).length >= keep);
-}
 
 /**
  * How long a snapshot that belongs to no known backup is kept if another cluster shares the bucket. The snapshot may be
@@ -96,23 +72,18 @@ const SHARED_BUCKET_GRACE_MS = 86_400_000;
 
 /**
  * Deletes the snapshots and folders that belong to no backup and that no run will resume. Snapshots that this program
- * did not name stay. If deleting fails, the next run tries again.
+ * did not name stay.
  */
 async function deleteFailedRunFiles(run: BackupOrRestoreRun): Promise<void> {
   const { bucket } = run.connected;
   run.doing('deleting what failed runs have left');
-  try {
-    const { snapshots, folders } = await findFailedRunFiles(run, new Date());
-    for (const snapshot of snapshots) await bucket.deleteSnapshot(snapshot);
-    for (const folder of folders) await bucket.remove(...(await bucket.names(`${folder}/`)));
-    if (snapshots.length > 0)
-      run.advice.push(
-        `${plural(snapshots.length, 'snapshot of failed runs was', 'snapshots of failed runs were')} deleted.`,
-      );
-  } catch (error) {
-    if (!(error instanceof DeployError) || run.options.signal.aborted) throw error;
-    run.notes.push(`The files of failed runs stay until the next run. ${error.problem.message}`);
-  }
+  const { snapshots, folders } = await findFailedRunFiles(run, new Date());
+  for (const snapshot of snapshots) await bucket.deleteSnapshot(snapshot);
+  for (const folder of folders) await bucket.remove(...(await bucket.names(`${folder}/`)));
+  if (snapshots.length > 0)
+    run.advice.push(
+      `${plural(snapshots.length, 'snapshot of failed runs was', 'snapshots of failed runs were')} deleted.`,
+    );
 }
 
 /**
@@ -131,7 +102,7 @@ async function findFailedRunFiles(
   const noted = await filesOfResumableBackups(bucket, now);
   const { backups, unreadable, unfinished } = await bucket.contents();
   const needed = new Set([...running, ...noted.snapshots, ...backups.flatMap(snapshotNamesOf)]);
-  const isShared = markBackupsOfOtherClusters(backups, run.identity).some(({ foreign }) => foreign);
+  const isShared = markBackupsOfOtherClusters(backups, run.connected.cluster.identity).some(({ foreign }) => foreign);
   const isOver = (since: Date | null) =>
     since !== null && (!isShared || now.getTime() - since.getTime() > SHARED_BUCKET_GRACE_MS);
   const snapshots = all.filter(name => !needed.has(name) && isOver(snapshotStartTime(name)));

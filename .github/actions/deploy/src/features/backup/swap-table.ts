@@ -1,156 +1,133 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
-import { DeployError } from '../../base/error.ts';
-import type { ClusterSql } from '../../remote/starrocks/cluster-sql.ts';
+import { listDatabases, readExistingTables } from '../../remote/starrocks/databases.ts';
 import { sqlName } from '../../remote/starrocks/quoting.ts';
-import { SHOW_PROC_DBS, showTablesStatement } from '../../remote/starrocks/replicas.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
-import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
-import { parseRestoreScope, RESTORED_SUFFIX } from './decide/restore-plan.ts';
+import type { ItemResult } from '../../report/item-result.ts';
+import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
+import { decideSwap, notSwappedError, type SwapDecision, swapTableNames } from './decide/decide-swap.ts';
 import { readAccounts } from './definitions/accounts.ts';
 import { grantStatement, isGrantOnTable } from './definitions/grants.ts';
 import { executeSqlChanges, rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
 import {
-  type PartitionExpiry,
   readTableSettings,
   reenablePartitionExpiryHints,
   type TableSettings,
   tableSettingChanges,
 } from './definitions/tables-and-views.ts';
-import { countRowsStatement } from './starrocks/partitions.ts';
+import { readRestoreRecord } from './restore-data.ts';
+import { type BackupSql, countRowsStatement, queryWithinTimeLimit, readLiveTables } from './starrocks/partitions.ts';
 
 /**
  * Replaces a table with its restored copy, which gets the same grants. Deletes nothing.
  * @param what the table, as `sales.orders`
  * @throws DeployError E_RESTORE
  */
-export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): Promise<void> {
-  const { sql } = run.connected;
-  await run.observe();
-  const table = await findTable(sql, what);
-  const { database, name } = table;
-  const restored = await findRestoredCopy(sql, table);
-  const kept = `${name}${REPLACED_SUFFIX}`;
-  const [now, then] = [await rowCountText(sql, database, name), await rowCountText(sql, database, restored)];
-  run.plan([{ title: `swap ${what} with ${database}.${restored}`, reason: `${now} now, ${then} in the backup` }]);
-  run.headline = `a swap would put ${database}.${restored} in the place of ${what}`;
-  run.question = `${what} has ${now}, and the restored table ${then}. The old one stays as ${kept}. Replace ${what}?`;
-  run.notes.push(...(await routineLoadWarnings(sql, table)));
-  if (run.options.dryRun) return;
-  await run.runSteps([table], 'E_RESTORE', async () => {
-    const { grants, expiry, undone } = await run
-      .underLock(() => exchangeTables(sql, table, restored))
+export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): Promise<RunConclusion> {
+  const { connected } = run;
+  const { sql } = connected;
+  await connected.observe();
+  const decision = await observeAndDecide(run, what);
+  const { database, original, copy, kept, backup } = decision;
+  const name = `${database}.${original.name}`;
+  const [now, then] = [await rowCountText(sql, database, original.name), await rowCountText(sql, database, copy.name)];
+  run.plan([{ title: `swap ${name} with ${database}.${copy.name}`, reason: `${now} now, ${then} in the copy` }]);
+  run.notes.push(...(await routineLoadWarnings(sql, database, original.name)));
+  const question = `${name} has ${now}, and the restored table ${then}. The old one stays as ${kept}. Replace ${name}?`;
+  if (run.options.dryRun)
+    return { headline: `a swap would put ${database}.${copy.name} in the place of ${name}`, question };
+  const isSwapped = await run.step([{ item: 'table', name }], () =>
+    // Decide again under the lock, because counting may have taken minutes.
+    connected
+      .underLock(async () => exchangeTables(run, await observeAndDecide(run, what)))
       .catch(error => {
-        throw error instanceof SqlFailure ? notSwappedError(what, bareStarRocksErrorText(error.message)) : error;
-      });
-    run.undone.push(...undone);
-    run.notes.push(...reenablePartitionExpiryHints({ database, table: name }, expiry));
-    run.notes.push(`${database}.${kept} has the old rows. Drop it when you no longer need them.`);
-    return `${plural(grants, 'grant')} given again`;
-  });
-  run.headline = `${what} has the data of the backup`;
-  run.doing(null);
+        throw error instanceof SqlFailure ? notSwappedError(name, bareStarRocksErrorText(error.message)) : error;
+      }),
+  );
+  return {
+    headline: isSwapped ? `${name} has the data of the backup ${backup}` : `${name} was not replaced`,
+    question,
+  };
 }
 
-/** The suffix that is added to the old table's name when its restored copy replaces it. */
-const REPLACED_SUFFIX = '_replaced';
-
-interface Table {
-  readonly database: string;
-  readonly databaseId: string;
-  readonly name: string;
-}
-
-interface Swapped {
-  /** How many privileges the restored table got. */
-  readonly grants: number;
-  /** The expiry settings of the old table. Expiry is switched off on the restored one. */
-  readonly expiry: PartitionExpiry;
-  /** A sentence about each setting of the old table that the restored one did not get. */
-  readonly undone: readonly string[];
+async function observeAndDecide({ connected }: BackupOrRestoreRun, what: string): Promise<SwapDecision> {
+  const { database, names } = swapTableNames(what);
+  const { restores } = await readRestoreRecord(connected);
+  return decideSwap(what, await readLiveTables(connected.sql, database, names), restores);
 }
 
 /**
  * Swaps a table with its restored copy. It copies the grants before the swap, so that clients never find the table
  * without their privileges.
+ * @returns the result in a clause
  */
-async function exchangeTables(sql: ClusterSql, table: Table, restored: string): Promise<Swapped> {
-  const { database, name } = table;
-  const kept = `${name}${REPLACED_SUFFIX}`;
-  const ids = await idsOf(sql, table);
-  const id = ids.get(restored);
+async function exchangeTables(
+  run: BackupOrRestoreRun,
+  { database, original, copy, kept }: SwapDecision,
+): Promise<string> {
+  const { sql } = run.connected;
   // Copy the old table's grants and colocation to the restored table. They belong to a table's id and not to its name,
   // so the swap would not transfer them.
-  const grants = (await readAccounts(sql)).grants.filter(grant => isGrantOnTable(grant, database, name));
-  for (const grant of grants) await sql.query(grantStatement({ ...grant, on: { ...grant.on, name: restored } }));
-  const settingsOf = (of: string): Promise<TableSettings> =>
-    readTableSettings(sql, { database, table: of, path: `${table.databaseId}/${ids.get(of)}`, materialized: false });
-  const [{ colocation, expiry }, now] = [await settingsOf(name), await settingsOf(restored)];
+  const { grants: all } = await readAccounts(sql);
+  const grants = all.filter(grant => isGrantOnTable(grant, database, original.name));
+  for (const grant of grants) await sql.query(grantStatement({ ...grant, on: { ...grant.on, name: copy.name } }));
+  // The copy has grants of its own if a swap was killed and somebody has revoked them on the old table since.
+  const given = new Set(grants.map(grantStatement));
+  const gained = all
+    .filter(grant => isGrantOnTable(grant, database, copy.name))
+    .map(grant => grantStatement({ ...grant, on: { ...grant.on, name: original.name } }))
+    .filter(statement => !given.has(statement));
+  const databaseId = (await listDatabases(sql)).find(({ name }) => name === database)?.id;
+  const settingsOf = ({ name: table, id }: SwapDecision['copy']): Promise<TableSettings> =>
+    readTableSettings(sql, { database, table, path: `${databaseId}/${id}`, materialized: false });
+  const [{ colocation, expiry }, now] = [await settingsOf(original), await settingsOf(copy)];
   const refused = await executeSqlChanges(sql, tableSettingChanges({ ...now, colocation }, now));
-  const give = async (to: string, statement: string): Promise<void> => {
+  const give = (name: string, statement: string): Promise<unknown> =>
     // Send the statement without a retry, because a second swap would undo the first. After an error, the answer may
     // only have been lost, so check whether the restored table has the new name.
-    const failure = await sql.once(statement).then(
-      () => null,
-      error => error,
-    );
-    if (failure !== null && (await idsOf(sql, table)).get(to) !== id) throw failure;
-  };
-  if (restored !== kept) await give(kept, `ALTER TABLE ${sqlName(database, restored)} RENAME ${sqlName(kept)}`);
-  await give(name, `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(kept)}`);
-  return { grants: grants.length, expiry, undone: refused.map(rejectedSqlChangeMessage) };
+    sql.once(statement).catch(async error => {
+      if ((await readExistingTables(sql, database)).get(database)?.get(name) !== copy.id) throw error;
+    });
+  if (copy.name !== kept) await give(kept, `ALTER TABLE ${sqlName(database, copy.name)} RENAME ${sqlName(kept)}`);
+  await give(original.name, `ALTER TABLE ${sqlName(database, original.name)} SWAP WITH ${sqlName(kept)}`);
+  const message = `${database}.${kept} has the old rows, and keeps its grants. Drop it when you no longer need it.`;
+  run.addResults([
+    ...refused.map(
+      (one): ItemResult => ({
+        item: 'definition',
+        name: one.what,
+        kind: 'differs',
+        message: rejectedSqlChangeMessage(one),
+      }),
+    ),
+    ...gained.map(
+      (name): ItemResult => ({
+        item: 'definition',
+        name,
+        kind: 'present',
+        message: `Only the copy had this right, and the table has it now: ${name}.`,
+      }),
+    ),
+    { item: 'table', name: `${database}.${original.name}`, kind: 'verified', message },
+  ]);
+  run.notes.push(...reenablePartitionExpiryHints({ database, table: original.name }, expiry));
+  return `${plural(grants.length, 'grant')} given again`;
 }
 
-async function findTable(sql: ClusterSql, what: string): Promise<Table> {
-  const part = parseRestoreScope(what);
-  for (const { DbId: databaseId = '', DbName: database = '' } of await sql.query(SHOW_PROC_DBS)) {
-    if (part.kind !== 'table' || part.database !== database) continue;
-    const table = { database, databaseId, name: part.table };
-    if ((await idsOf(sql, table)).has(table.name)) return table;
+async function rowCountText(sql: BackupSql, database: string, name: string): Promise<string> {
+  try {
+    const [row] = await queryWithinTimeLimit(sql, countRowsStatement(database, name, [null]));
+    return plural(Number(row?.['found']), 'row');
+  } catch (error) {
+    if (!(error instanceof SqlFailure)) throw error;
+    return 'rows that could not be counted';
   }
-  throw notSwappedError(what, 'the cluster has no such table', 'Write a table as DATABASE.TABLE.');
 }
 
-async function idsOf(sql: ClusterSql, { databaseId }: Table): Promise<ReadonlyMap<string, number>> {
-  const rows = await sql.query(showTablesStatement(databaseId));
-  return new Map(rows.map(({ TableName: name = '', TableId: id }) => [name, Number(id)]));
-}
-
-/** Returns the name that the restored table has now. */
-async function findRestoredCopy(sql: ClusterSql, table: Table): Promise<string> {
-  const { database, name } = table;
-  const what = `${database}.${name}`;
-  const ids = await idsOf(sql, table);
-  const [restored, kept] = [`${name}${RESTORED_SUFFIX}`, `${name}${REPLACED_SUFFIX}`];
-  if (ids.has(restored) && ids.has(kept))
-    throw notSwappedError(
-      what,
-      `${database}.${kept} is there already`,
-      'Rename it, or delete it by yourself (DROP TABLE).',
-    );
-  if (ids.has(restored)) return restored;
-  // Detect a swap that was killed after it renamed the restored table to `…_replaced`, but before it swapped. The
-  // restored table is the one with the higher id, because it was created later.
-  if ((ids.get(kept) ?? 0) > (ids.get(name) ?? 0)) return kept;
-  throw notSwappedError(what, `there is no ${database}.${restored}`, `\`npm run restore -- ${what}\` brings it back.`);
-}
-
-async function rowCountText(sql: ClusterSql, database: string, name: string): Promise<string> {
-  const [row] = (await sql.ask(countRowsStatement(database, name, [null]))) ?? [];
-  return row === undefined ? 'rows that nobody could count' : plural(Number(row['found']), 'row');
-}
-
-/**
- * Returns a warning for each routine load of the table. A load refers to its table by id, so it keeps writing into the
- * old table after a swap.
- */
-async function routineLoadWarnings(sql: ClusterSql, { database, name }: Table): Promise<string[]> {
-  const jobs = (await sql.ask(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`)) ?? [];
-  return jobs
-    .filter(({ TableName: into }) => into === name)
+/** A routine load refers to its table by id, so it keeps writing into the old table after a swap. */
+async function routineLoadWarnings(sql: BackupSql, database: string, table: string): Promise<string[]> {
+  return (await sql.query(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`))
+    .filter(({ TableName: into }) => into === table)
     .map(
       ({ Name: job }) => `The routine load ${job} goes on writing into the old table: stop it, and create it again.`,
     );
 }
-
-const notSwappedError = (what: string, why: string, hint = 'Fix that, and run this again.'): DeployError =>
-  new DeployError({ code: 'E_RESTORE', message: `${what} was not replaced: ${why}.`, hint });

@@ -87,6 +87,9 @@ do_refresh() {
   mark "$marker"
 }
 
+# writeRestores < the record of restores
+do_writeRestores() { put "$dir/state/restores.json" <"$payload" || die "$dir/state/restores.json cannot be written"; }
+
 # writeBackups TEXT: Prometheus reads it again by itself
 do_writeBackups() {
   write "$dir/conf/prometheus/backups.yml" "$1" || die "$dir/conf/prometheus/backups.yml cannot be written"

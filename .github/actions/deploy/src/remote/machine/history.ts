@@ -1,5 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
+import type { MachineConnections } from './connections.ts';
 import historyScript from './history.sh';
 
 export const readAuditRecordsCommand = (host: CompiledHost): string =>
@@ -13,4 +15,30 @@ export function splitAuditRecords(stdout: string): string[] {
     .flatMap(line =>
       /^[A-Za-z0-9+/=]+$/.test(line) && line !== 'end' ? [Buffer.from(line, 'base64').toString('utf8')] : [],
     );
+}
+
+/** The line before a machine's record of restores. Anything before it is output of the login shell. */
+const RESTORES_HEADING = 'starrocks-ha restores';
+
+/**
+ * Returns the text of state/restores.json of each machine; '' if it has none.
+ * @throws DeployError if a machine cannot read it
+ */
+export function readRestoreRecords(
+  connections: Pick<MachineConnections, 'exec'>,
+  hosts: readonly CompiledHost[],
+): Promise<string[]> {
+  const script = `printf '\\n%s\\n' '${RESTORES_HEADING}' && { [ ! -e "$1" ] || cat "$1"; }`;
+  const read = async (host: CompiledHost): Promise<string> => {
+    const file = `${host.deploy_dir}/state/restores.json`;
+    const { code, stdout, stderr } = await connections.exec(host, `sh -c ${shellQuote(script)} sh ${shellQuote(file)}`);
+    if (code === 0) return stdout.split(`\n${RESTORES_HEADING}\n`)[1] ?? '';
+    throw new DeployError({
+      code: 'E_RESTORE',
+      host: host.address,
+      message: `${host.address} cannot read ${file}: ${stderr.trim().split('\n').at(-1) || 'the command was ended'}.`,
+      hint: 'Fix that, and run this again.',
+    });
+  };
+  return Promise.all(hosts.map(read));
 }

@@ -53,6 +53,8 @@ export interface MachineSession {
   record(text: string): Promise<void>;
   /** Writes the times of the last backups for the Prometheus on this machine. */
   writeBackups(text: string): Promise<void>;
+  /** Replaces this machine's copy of the record of restores. */
+  writeRestores(text: string): Promise<void>;
   /** Ends the session and releases the lock. */
   close(): Promise<void>;
 }
@@ -180,6 +182,11 @@ export async function openMachineSession(
         query,
       );
       if (code !== 0) throw operationError(host, 'writeBackups', say(output));
+    },
+    writeRestores: async text => {
+      const request = { op: 'writeRestores', words: [], payload: Buffer.from(text) };
+      const { code, output } = await ask(request, 'the restore was recorded', query);
+      if (code !== 0) throw operationError(host, 'recording the restore', say(output));
     },
     close: () => frames.close(),
   };

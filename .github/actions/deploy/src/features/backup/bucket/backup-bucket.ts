@@ -1,5 +1,5 @@
 import { Semaphore } from '../../../base/async-limits.ts';
-import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
+import type { RowCounts } from '../decide/compare-table.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,
@@ -14,7 +14,14 @@ import {
   type StoredObject,
   snapshotNamesOf,
 } from '../decide/manifest.ts';
-import { BucketClient, type BucketClientOptions } from './bucket-client.ts';
+import {
+  databasesWithoutSnapshot,
+  parseSavedDefinitions,
+  type SavedDefinitions,
+} from '../definitions/restore-definitions.ts';
+import type { BucketClient } from './bucket-client.ts';
+
+export type ObjectStore = Pick<BucketClient, keyof BucketClient>;
 
 /** How many backups have their manifests read in parallel. */
 const PARALLEL_READS = 8;
@@ -34,15 +41,15 @@ export interface BucketContents {
  * the snapshots that StarRocks writes, so clusters with the same name share that folder.
  */
 export class BackupBucket {
-  readonly #client: BucketClient;
+  readonly #client: ObjectStore;
   readonly #folder: string;
   /** The prefix that the folders of all snapshots share. */
   readonly #snapshots: string;
 
-  constructor(settings: VolumeSettings, options: BucketClientOptions & { readonly cluster: string }) {
-    this.#client = new BucketClient(settings, options);
-    this.#folder = `${options.cluster}/`;
-    this.#snapshots = `__starrocks_repository_${repositoryName(options.cluster)}/__ss_`;
+  constructor(client: ObjectStore, cluster: string) {
+    this.#client = client;
+    this.#folder = `${cluster}/`;
+    this.#snapshots = `__starrocks_repository_${repositoryName(cluster)}/__ss_`;
   }
 
   /** Whether the bucket answered at a path-style address rather than at its own host name. */
@@ -55,10 +62,11 @@ export class BackupBucket {
     return this.#client.write(`${this.#folder}${name}`, content);
   }
 
-  /**
-   * Returns the text of an object.
-   * @param name its path in the cluster's folder
-   */
+  writeJson(name: string, value: unknown): Promise<void> {
+    return this.write(name, `${JSON.stringify(value, null, 1)}\n`);
+  }
+
+  /** Returns the text of an object. */
   async read(name: string): Promise<string> {
     return (await this.readBytes(name)).toString('utf8');
   }
@@ -130,7 +138,10 @@ export class BackupBucket {
         ? await this.find(`${folder}/${BACKUP_FILE_NAMES.damaged}`)
         : null;
       const damaged = mark !== null ? readDamage(mark) : fault !== null && ({ why: fault, by: 'manifest' } as const);
-      return manifest && { ...manifest, proven: has(folder, BACKUP_FILE_NAMES.proof), ...(damaged && { damaged }) };
+      if (manifest === null) return null;
+      const isOf040 = manifest.gaps === undefined && has(folder, BACKUP_FILE_NAMES.catalog);
+      const told = isOf040 && summarizeDefinitions(manifest, await this.definitionsOf(manifest));
+      return { ...manifest, ...told, proven: has(folder, BACKUP_FILE_NAMES.proof), ...(damaged && { damaged }) };
     };
     const found = await Promise.all(written.map(folder => gate.run(() => read(folder))));
     return {
@@ -163,11 +174,26 @@ export class BackupBucket {
       : { manifest: lostManifestPlaceholder(name), fault: `${fault}, and has no copy` };
   }
 
+  /** Reads a backup's users, grants, views and settings. If the bucket has lost them, they have that as their gap. */
+  async definitionsOf({ name, format }: Pick<BackupManifest, 'name' | 'format'>): Promise<SavedDefinitions> {
+    const file = format === 1 ? BACKUP_FILE_NAMES.definitions : BACKUP_FILE_NAMES.catalog;
+    return parseSavedDefinitions(format, await this.find(`${name}/${file}`));
+  }
+
+  /** Reads a backup's row counts by database. @returns null if the bucket has lost them */
+  async rowCountsOf({ name }: BackupManifest): Promise<ReadonlyMap<string, RowCounts> | null> {
+    const text = await this.find(`${name}/${BACKUP_FILE_NAMES.rows}`);
+    try {
+      return new Map(Object.entries(JSON.parse(text ?? '')));
+    } catch {
+      return null;
+    }
+  }
+
   /** Writes a backup's manifest, its second copy and the `done` marker. From then on the backup counts as existing. */
   async writeManifest(manifest: BackupManifest): Promise<void> {
-    const text = `${JSON.stringify(manifest, null, 1)}\n`;
     for (const object of [BACKUP_FILE_NAMES.manifest, BACKUP_FILE_NAMES.copy])
-      await this.write(`${manifest.name}/${object}`, text);
+      await this.writeJson(`${manifest.name}/${object}`, manifest);
     await this.write(`${manifest.name}/${BACKUP_FILE_NAMES.done}`, '\n');
   }
 
@@ -206,6 +232,18 @@ export class BackupBucket {
         await this.#client.delete(page.map(({ name }) => `${this.#snapshots}${snapshot}/${name}`));
     }
   }
+}
+
+/** Returns the facts about a backup's definitions that its manifest holds, so that a decision needs no other file. */
+export function summarizeDefinitions(
+  backup: BackupManifest,
+  saved: SavedDefinitions,
+): Required<Pick<BackupManifest, 'gaps' | 'without_tables'>> {
+  const withTables = [...Object.keys(backup.databases), ...databasesWithoutSnapshot(backup, saved)];
+  return {
+    gaps: saved.definitions.untold.map(({ what, why }) => ({ what, why })),
+    without_tables: saved.definitions.databases.filter(name => !withTables.includes(name)),
+  };
 }
 
 /** Whether a folder with these objects holds a backup, even one that has lost its manifest. */

@@ -3,16 +3,7 @@ import { Readable, type Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { DeployError } from '../../../base/error.ts';
-
-/**
- * An archive in the bucket: compressed, encrypted, and cut into objects. The format is that of
- * `openssl enc -aes-256-cbc -pbkdf2 -iter 100000`, so that people can open it without this program.
- */
-export interface EncryptedArchive {
-  readonly parts: number;
-  /** The SHA-256 of the unencrypted archive. Without the encryption key, nobody can forge objects that match it. */
-  readonly sha256: string;
-}
+import type { EncryptedArchive } from '../decide/manifest.ts';
 
 export interface ArchiveLocation {
   readonly bucket: {

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { DeployError } from '../../../base/error.ts';
+import type { RowCounts } from '../decide/compare-table.ts';
 import type { BackupManifest, MissingOrChangedFiles, SnapshotFileList, StoredObject } from '../decide/manifest.ts';
-import type { RowCounts } from '../starrocks/partitions.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts';
 
@@ -108,18 +108,30 @@ const objectsIn = (text: string): StoredObject[] =>
       return { name, size: Number(size), etag };
     });
 
+const [DATA, HEADER, COLUMN_GROUPS] = [1, 2, 4];
+/**
+ * The kinds of a tablet's files, as bits. A BE writes a .dcgs_snapshot with each .hdr (snapshot_manager.cpp), and
+ * restores a tablet without it in silence, with NULL in its generated columns.
+ */
+const TABLET_FILES: ReadonlyMap<string | undefined, number> = new Map([
+  ['dat', DATA],
+  ['hdr', HEADER],
+  ['dcgs_snapshot', COLUMN_GROUPS],
+]);
+
 /**
  * Writes a list of a snapshot's files into the backup's folder, so that later checks can detect lost files. To detect
  * files that are already missing now, it also compares the list with the snapshot's tablets and row counts.
  */
 export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowCounts): Promise<SnapshotFileList> {
-  /** By tablet id: whether the tablet has a data file. */
-  const tablets = new Map<number, boolean>();
+  /** By tablet id, the `TABLET_FILES` that the tablet has. */
+  const tablets = new Map<number, number>();
+  const has = (tablet: number, file: number): boolean => ((tablets.get(tablet) ?? 0) & file) !== 0;
   let hasMeta = false;
   const list = await writeFileList(listed, ({ name }) => {
     hasMeta ||= name.startsWith('__meta.');
     const id = Number(/\/__(\d+)\/[^/]+$/.exec(name)?.[1]);
-    if (tablets.get(id) !== true) tablets.set(id, name.includes('.dat.'));
+    tablets.set(id, (tablets.get(id) ?? 0) | (TABLET_FILES.get(/\.(\w+)\.\w+$/.exec(name)?.[1]) ?? 0));
   });
   const info = await readSnapshotInfo(listed.bucket, listed.snapshot);
   const gaps = new LossCounter();
@@ -133,12 +145,16 @@ export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowC
       const parts = [partition, ...Object.values(partition.subPartitions ?? {})];
       const ids = parts.flatMap(one => Object.values(one.indexes)).flatMap(one => Object.keys(one.tablets).map(Number));
       const lost = ids.filter(tablet => !tablets.has(tablet));
+      const halved = ids.filter(tablet => has(tablet, HEADER) !== has(tablet, COLUMN_GROUPS));
       const [version, rows = 0] = counts[table]?.[name] ?? [];
       if (lost.length > 0) gaps.add({ table, count: lost.length, first: `the tablet ${lost[0]} is missing` });
-      else if (
+      else if (halved[0] !== undefined) {
+        const first = `${halved[0]}.${has(halved[0], HEADER) ? 'dcgs_snapshot' : 'hdr'} is missing`;
+        gaps.add({ table, count: halved.length, first });
+      } else if (
         rows > 0 &&
         version === versions?.get(table)?.get(name)?.version &&
-        !ids.some(tablet => tablets.get(tablet))
+        !ids.some(tablet => has(tablet, DATA))
       )
         gaps.add({ table, count: 1, first: `the data files of the partition ${name} are missing` });
     }

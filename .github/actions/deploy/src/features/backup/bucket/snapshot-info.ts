@@ -1,4 +1,5 @@
-import { combineSubPartitionVersions, type PartitionVersion } from '../starrocks/partitions.ts';
+import type { PartitionVersion } from '../decide/compare-table.ts';
+import { combineSubPartitionVersions, PLACEHOLDER_PARTITION_NAME } from '../starrocks/partitions.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 
 type ByName<T> = Readonly<Record<string, T>>;
@@ -72,7 +73,9 @@ export const snapshotPartitionVersions = ({
     Object.entries(backup_objects).map(([table, { partitions }]) => [
       table,
       new Map(
-        Object.entries(partitions).map(([name, partition]) => [name, combineSubPartitionVersions(partsOf(partition))]),
+        Object.entries(partitions)
+          .filter(([name]) => name !== PLACEHOLDER_PARTITION_NAME)
+          .map(([name, partition]) => [name, combineSubPartitionVersions(partsOf(partition))]),
       ),
     ]),
   );

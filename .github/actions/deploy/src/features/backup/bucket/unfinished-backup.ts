@@ -1,17 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { DeployError } from '../../../base/error.ts';
-import { backupStartTime, isBackupName, type SelectedDatabases } from '../decide/manifest.ts';
-import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../starrocks/snapshot-job.ts';
+import { isTooOldToResume, type StartedSnapshot, type UnfinishedBackup } from '../decide/decide-backup.ts';
+import { isBackupName } from '../decide/manifest.ts';
 import type { BackupBucket } from './backup-bucket.ts';
-
-/** A record in the bucket about a backup that is not complete yet. The next run uses it to resume that backup. */
-export interface UnfinishedBackup {
-  readonly name: string;
-  readonly cluster_id: string;
-  readonly chosen?: SelectedDatabases;
-  /** The snapshots that were started so far, by database name. */
-  readonly snapshots: Readonly<Record<string, StartedSnapshot>>;
-}
 
 interface StoredRecord extends UnfinishedBackup {
   readonly format: 1;
@@ -21,10 +12,6 @@ interface StoredRecord extends UnfinishedBackup {
 
 const FOLDER = 'unfinished/';
 const objectOf = (name: string): string => `${FOLDER}${name}.json`;
-
-/** Whether the backup is too old to resume: StarRocks' job has timed out, and one more day has passed. */
-export const isTooOldToResume = (one: Pick<UnfinishedBackup, 'name'>, now: Date): boolean =>
-  now.getTime() - backupStartTime(one).getTime() > 1000 * (BACKUP_JOB_TIMEOUT_SECONDS + 86_400);
 
 async function readRecord(bucket: BackupBucket, name: string): Promise<StoredRecord | null> {
   const text = await bucket.find(objectOf(name));

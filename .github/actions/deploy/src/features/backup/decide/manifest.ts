@@ -1,6 +1,16 @@
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { FrontendRow, World } from '../../../planner/world/world.ts';
-import type { EncryptedArchive } from '../bucket/encrypted-archive.ts';
+import { isUserDatabase } from '../../../remote/starrocks/databases.ts';
+
+/**
+ * An archive in the bucket: compressed, encrypted, and cut into objects. The format is that of
+ * `openssl enc -aes-256-cbc -pbkdf2 -iter 100000`, so that people can open it without this program.
+ */
+export interface EncryptedArchive {
+  readonly parts: number;
+  /** The SHA-256 of the unencrypted archive. Without the encryption key, nobody can forge objects that match it. */
+  readonly sha256: string;
+}
 
 /** An image (checkpoint) of the FE metadata that a backup holds as an encrypted archive. */
 export interface SavedFeMetadata extends EncryptedArchive {
@@ -39,6 +49,12 @@ export interface MissingOrChangedFiles {
   readonly first: string;
 }
 
+/**
+ * A digest of the names and types of a table's columns, and StarRocks' version of its schema. Only the version shows
+ * that a column was dropped and added again.
+ */
+export type TableSchema = readonly [columns: string, version: number];
+
 /** The data of one database in a backup. */
 export interface CopiedDatabase {
   /** The snapshot in StarRocks' repository. RESTORE needs both its name and `timestamp`. */
@@ -49,6 +65,10 @@ export interface CopiedDatabase {
   readonly tables: readonly string[];
   /** The list of the snapshot's files; absent in old backups (manifest format 1). */
   readonly files?: SnapshotFileList;
+  /** By table; absent in backups of 0.4.0 and earlier. */
+  readonly schemas?: Readonly<Record<string, TableSchema>>;
+  /** By table, why the backup could not count its rows. */
+  readonly uncounted?: Readonly<Record<string, string>>;
 }
 
 /** The version of the manifest format that this release of the program writes. */
@@ -73,6 +93,10 @@ export interface BackupManifest {
   readonly objects?: readonly StoredObject[];
   /** The databases and tables whose data could not be backed up, each with the reason. */
   readonly missing: readonly OmittedTableOrDatabase[];
+  /** The definitions that StarRocks did not show. For a backup of 0.4.0, its definitions.json tells them. */
+  readonly gaps?: readonly BackupGap[];
+  /** The databases that had no table, and so have no snapshot. For a backup of 0.4.0, as `gaps`. */
+  readonly without_tables?: readonly string[];
   /** The saved FE metadata; absent if it could not be copied. */
   readonly metadata?: SavedFeMetadata;
   /** Where StarRocks' snapshot of the whole cluster is; only if the data is on object storage. */
@@ -84,6 +108,35 @@ export interface OmittedTableOrDatabase {
   readonly what: string;
   readonly why: string;
 }
+
+/** Something other than table data that a backup lacks. */
+export interface BackupGap {
+  /** Such as `global variables`. It stays the same from night to night, so that backups can be compared by it. */
+  readonly what: string;
+  readonly why: string;
+}
+
+/** Returns all gaps of a backup: in its definitions, in its counts of rows, and a missing image of the metadata. */
+export function backupGaps({ gaps = [], databases, metadata, cluster_snapshot }: BackupManifest): BackupGap[] {
+  const [why] = Object.values(databases).flatMap(({ uncounted = {} }) => Object.values(uncounted));
+  const hasImage = metadata !== undefined || cluster_snapshot !== undefined;
+  return [
+    ...gaps,
+    ...(why === undefined ? [] : [{ what: 'numbers of rows', why }]),
+    ...(hasImage ? [] : [{ what: 'metadata of the FEs', why: 'no image was copied' }]),
+  ];
+}
+
+/** Returns the databases with data. Backups of 0.4.0 may also have one of this program's own, which is left out. */
+export const copiedUserDatabases = ({ databases }: BackupManifest): [string, CopiedDatabase][] =>
+  Object.entries(databases).filter(([name]) => isUserDatabase(name));
+
+/** Returns the tables of a backup, as `sales.orders`. */
+export const tableNamesOf = (backup: BackupManifest): string[] =>
+  copiedUserDatabases(backup).flatMap(([database, { tables }]) => tables.map(table => `${database}.${table}`));
+
+export const backupContentsSummary = (backup: BackupManifest): string =>
+  `${plural(copiedUserDatabases(backup).length, 'database')}, ${plural(tableNamesOf(backup).length, 'table')}`;
 
 /** The reason why a backup cannot be trusted. */
 export interface BackupDamage {
@@ -106,7 +159,7 @@ export interface Backup extends BackupManifest {
   readonly foreign?: true;
 }
 
-/** Returns a clause that says what is wrong with a backup; null if no flaw is known. */
+/** Returns a clause that says what is wrong with the data of a backup; null if nothing is known. */
 export function describeBackupDefect({ damaged, missing }: Backup): string | null {
   if (damaged !== undefined) return `is damaged: ${damaged.why}`;
   const lacking = missing.map(({ what }) => what);
@@ -143,6 +196,10 @@ export const backupName = (now: Date): string => now.toISOString().replaceAll(/[
 /** Returns when a backup was begun. */
 export const backupStartTime = ({ name }: Pick<BackupManifest, 'name'>): Date =>
   new Date(name.replace(/^(....)(..)(..)T(..)(..)(..)Z$/, '$1-$2-$3T$4:$5:$6Z'));
+
+/** Formats a time as `2026-12-24 01:00 UTC`. */
+export const utcMinuteText = (time: Date | string): string =>
+  `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
 export const isBackupName = (name: string): boolean => /^\d{8}T\d{6}Z$/.test(name);
 
@@ -233,18 +290,20 @@ const joinedAt = (name: string): number => Number(/_(\d{13})$/.exec(name)?.[1] ?
 export interface BackupHealth {
   /** The complete and undamaged backups, the newest first. */
   readonly good: readonly Backup[];
-  /** The newest backup, if it is damaged or incomplete. */
+  /** The newest backup, if it is damaged, incomplete, or has a gap. */
   readonly flawed: { readonly backup: Backup; readonly flaw: string } | null;
 }
 
 /**
- * Returns this cluster's good backups, and its newest backup if that one is damaged or incomplete.
+ * Returns this cluster's good backups, and its newest backup if that one has a flaw.
  * @param all all backups, the newest first
  * @param wanted the databases that cluster.yaml wants backed up; a backup that does not cover them all is ignored
  */
 export function backupHealth(all: readonly Backup[], wanted: SelectedDatabases): BackupHealth {
   const own = all.filter(one => one.foreign !== true && selectionIncludesDatabases(one.chosen, wanted));
   const [backup] = own;
-  const flaw = backup === undefined ? null : describeBackupDefect(backup);
+  const gaps = backup === undefined ? [] : backupGaps(backup).map(({ what }) => what);
+  const flaw =
+    (backup && describeBackupDefect(backup)) ?? (gaps.length > 0 ? `has no ${abbreviateList(gaps, 3)}` : null);
   return { good: goodBackups(own), flawed: backup === undefined || flaw === null ? null : { backup, flaw } };
 }

@@ -1,8 +1,7 @@
-import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { ExistingTables } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
-import type { BackupManifest, CopiedDatabase } from './manifest.ts';
+import { type BackupManifest, type CopiedDatabase, copiedUserDatabases } from './manifest.ts';
 
 /** A table's name in the backup, and the name that it is restored under. */
 interface RestoredTable {
@@ -65,34 +64,12 @@ export const restoreScopeName = (part: RestoreScope): string =>
 export const scopeHasDatabase = (part: RestoreScope, name: string): boolean =>
   part.kind === 'all' ? (part.databases?.includes(name) ?? true) : part.database === name;
 
-/**
- * Returns one restore plan for each database in `part`, with the original database and table names as targets.
- * @param withoutData databases for which the backup has no data, only views, grants or settings
- * @throws DeployError E_RESTORE if the backup lacks the requested database or table
- */
-export function planRestoreToOriginalNames(
-  part: RestoreScope,
-  { name, databases }: BackupManifest,
-  withoutData: readonly string[] = [],
-): RestorePlan[] {
-  const copies = Object.entries(databases);
-  const known = [...new Set([...Object.keys(databases), ...withoutData])];
-  const tables = copies.flatMap(([database, copied]) => copied.tables.map(table => `${database}.${table}`));
-  const names = part.kind === 'table' ? tables : known;
-  const absent = (part.kind === 'all' ? (part.databases ?? []) : [restoreScopeName(part)]).find(
-    one => !names.includes(one),
-  );
-  if (absent !== undefined) {
-    const meant = nearestMatch(absent, [...known, ...tables]);
-    throw restoreError(
-      `The backup ${name} has no database and no table ${absent}.`,
-      meant === undefined
-        ? `It has the databases ${known.join(', ') || 'of an empty cluster'}. Write a table as DATABASE.TABLE.`
-        : `Did you mean ${meant}?`,
-    );
-  }
-  return copies
-    .filter(([database]) => scopeHasDatabase(part, database))
+/** Returns a plan for each database in `part` whose wanted data the backup has, with the original names as targets. */
+export const planRestoreToOriginalNames = (part: RestoreScope, backup: BackupManifest): RestorePlan[] =>
+  copiedUserDatabases(backup)
+    .filter(
+      ([name, { tables }]) => scopeHasDatabase(part, name) && (part.kind !== 'table' || tables.includes(part.table)),
+    )
     .map(([database, { snapshot, timestamp, as_of, tables: all }]) => ({
       snapshot,
       timestamp,
@@ -102,6 +79,15 @@ export function planRestoreToOriginalNames(
       isWhole: part.kind !== 'table',
       tables: (part.kind === 'table' ? [part.table] : all).map(table => ({ from: table, to: table })),
     }));
+
+/** Returns the part of the backup that a plan restores: `sales` or `sales.orders`. */
+export const restoredPartName = ({ from, to, tables, isWhole }: RestorePlan): string =>
+  isWhole || from !== to ? from : `${from}.${tables[0]?.from}`;
+
+/** Returns the part with its new name, if it gets one: `sales` or `sales.orders as sales.orders_restored`. */
+export function restorePlanText(plan: RestorePlan): string {
+  const target = plan.from === plan.to ? `${plan.to}.${plan.tables[0]?.to}` : plan.to;
+  return `${restoredPartName(plan)}${restoresUnderDifferentName(plan) ? ` as ${target}` : ''}`;
 }
 
 /** Returns the plan with `_restored` appended to its target names, for use when the original names are taken. */
@@ -115,7 +101,7 @@ export const restoresUnderDifferentName = ({ from, to, tables }: RestorePlan): b
 
 /**
  * Decides where data is restored: under its original name if that is free, otherwise as a copy with a suffix.
- * @param plans from `planRestoreToOriginalNames`, without those that an earlier run has restored
+ * @param plans from `planRestoreToOriginalNames`, without those that an earlier run has begun
  * @throws DeployError E_RESTORE if no name is free
  */
 export function resolveRestoreNameConflicts(
@@ -145,28 +131,27 @@ export function resolveRestoreNameConflicts(
 }
 
 /**
- * Returns advice to try RECOVER before restoring a missing database or table, because StarRocks keeps dropped objects
- * in a recycle bin for a day. It does not look into the bin: only recent releases can list it, and on 4.1 the listing
- * fails once the bin holds a database.
- * @returns null if the database or table exists
+ * Returns advice to RECOVER a missing database or table, because StarRocks keeps dropped objects in a recycle bin for a
+ * day. It does not look into the bin: only recent releases can list it, and on 4.1 the listing fails once the bin holds
+ * a database.
+ * @returns the sentences for before and after the restore has taken the name; null if the database or table exists
  */
-export function recycleBinAdvice(part: RestoreScope, present: ExistingTables): string | null {
+export function recycleBinAdvice(
+  part: RestoreScope,
+  present: ExistingTables,
+): Record<'before' | 'after', string> | null {
   if (part.kind === 'all') return null;
   const tables = present.get(part.database);
   const isTable = part.kind === 'table' && tables !== undefined;
   if (isTable ? tables.has(part.table) : tables !== undefined) return null;
   const names = isTable ? [part.database, part.table] : [part.database];
-  return `If ${names.join('.')} was dropped in the last day, StarRocks still has it, with its newest rows and its grants. First try this, which needs the name to be free: RECOVER ${isTable ? 'TABLE' : 'DATABASE'} ${sqlName(...names)};`;
+  const object = `${isTable ? 'TABLE' : 'DATABASE'} ${sqlName(...names)}`;
+  const kept = `If ${names.join('.')} was dropped in the last day, StarRocks still has it, with its newest rows and its grants.`;
+  return {
+    before: `${kept} First try this: RECOVER ${object};`,
+    after: `${kept} To take that instead: ALTER ${object} RENAME ${sqlName(`${names.at(-1)}${RESTORED_SUFFIX}`)}; RECOVER ${object};`,
+  };
 }
 
 const restoreError = (message: string, hint: string): DeployError =>
   new DeployError({ code: 'E_RESTORE', message, hint });
-
-/**
- * If the plan restores a table as a copy under another name, returns the original's name, such as `sales.orders`.
- * Otherwise returns null.
- */
-export const originalNameOfRestoredCopy = ({ from, tables }: RestorePlan): string | null => {
-  const [table] = tables;
-  return table === undefined || table.from === table.to ? null : `${from}.${table.from}`;
-};

@@ -1,11 +1,11 @@
 import { DeployError } from '../../../base/error.ts';
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { type VolumeSettings, volumeLocation } from '../../../remote/starrocks/storage-volume.ts';
 import { repositoryProperties, sameFolder } from './backup-repository.ts';
+import type { BackupSql } from './partitions.ts';
 
-type Sql = Pick<ClusterSql, 'query'>;
+type Sql = Pick<BackupSql, 'query'>;
 
 /** The storage volume that receives the cluster snapshots. The tables' data stays in its own volume. */
 const VOLUME = 'backup_volume';

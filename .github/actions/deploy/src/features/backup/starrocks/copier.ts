@@ -193,9 +193,9 @@ class UploadMeter {
   }
 
   async #expectedOf(database: string, tables: readonly string[]): Promise<number> {
-    const partitions = await readPartitions(this.#to.sql, database);
+    const partitions = await nullOnDeployError(readPartitions(this.#to.sql, database));
     return tables
-      .flatMap(table => [...(partitions.get(table)?.values() ?? [])])
+      .flatMap(table => [...(partitions?.get(table)?.values() ?? [])])
       .reduce((sum, one) => sum + one.bytes, 0);
   }
 

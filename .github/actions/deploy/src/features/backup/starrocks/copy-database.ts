@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, type Problem } from '../../../base/error.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import type { Database } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
@@ -9,8 +8,11 @@ import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { BackupBucket } from '../bucket/backup-bucket.ts';
 import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from '../bucket/snapshot-info.ts';
+import type { RowCounts } from '../decide/compare-table.ts';
+import type { StartedSnapshot } from '../decide/decide-backup.ts';
 import type { CopiedDatabase, OmittedTableOrDatabase } from '../decide/manifest.ts';
-import { countPartitionRows, type RowCounts, stillValidRowCounts } from './partitions.ts';
+import type { BackupSql } from './partitions.ts';
+import { countPartitionRows, readTableSchemas, stillValidRowCounts } from './partitions.ts';
 import {
   beginSnapshot,
   databaseBackupFailedError,
@@ -19,12 +21,11 @@ import {
   LEADER_LACKS_UTF_8_MESSAGE,
   lastBackupJob,
   progressFingerprint,
-  type StartedSnapshot,
   snapshotStartTime,
 } from './snapshot-job.ts';
 
 export interface BackupOrRestoreJobContext {
-  readonly sql: ClusterSql;
+  readonly sql: BackupSql;
   readonly repository: string;
   /** Runs `work` under the cluster's lock, so that no deploy runs meanwhile. */
   readonly underLock: <T>(work: () => Promise<T>) => Promise<T>;
@@ -197,11 +198,14 @@ export class DatabaseCopy {
     [this.begun, this.doing, this.error] = [null, 'beginning again', null];
   }
 
-  async #counted(begun: StartedSnapshot): Promise<RowCounts> {
-    if (begun.rows !== undefined) return begun.rows;
-    const rows = await countPartitionRows(this.#to.sql, this.database.name, begun.tables);
-    this.begun = { ...begun, rows };
-    return rows;
+  async #counted(begun: StartedSnapshot): Promise<StartedSnapshot> {
+    if (begun.rows !== undefined) return begun;
+    const [{ sql }, { name }] = [this.#to, this.database];
+    const now = Object.entries(await readTableSchemas(sql, name, begun.tables));
+    const schemas = Object.fromEntries(now.filter(([table, one]) => `${begun.schemas?.[table]}` === `${one}`));
+    const { counts: rows, failures: uncounted } = await countPartitionRows(sql, name, begun.tables);
+    this.begun = { ...begun, schemas, rows, uncounted };
+    return this.begun;
   }
 
   /**
@@ -221,13 +225,16 @@ export class DatabaseCopy {
     const versions = snapshotPartitionVersions(info);
     const absentees = begun.tables.filter(table => !versions.has(table));
     const why = 'StarRocks has left it out of the snapshot';
+    const { schemas = {}, rows = {}, uncounted = {} } = await this.#counted(begun);
     this.end = {
+      schemas,
+      uncounted,
       snapshot,
       timestamp,
       as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
       resumed: this.#tries === 0,
       tables: begun.tables.filter(table => versions.has(table)),
-      rows: stillValidRowCounts(await this.#counted(begun), versions),
+      rows: stillValidRowCounts(rows, versions),
       missing: [...begun.missing, ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why }))],
     };
   }

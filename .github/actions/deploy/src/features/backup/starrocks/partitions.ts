@@ -1,21 +1,29 @@
 import { parseStarRocksByteSize } from '../../../planner/world/gates.ts';
 import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
+import { listDatabases } from '../../../remote/starrocks/databases.ts';
 import { sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
+import type { SqlRow } from '../../../remote/starrocks/rows.ts';
+import { isTransientFailure, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import {
+  EMPTY_PARTITION_VERSION,
+  isRowCountStillValid,
+  type LiveTable,
+  type PartitionRowCount,
+  type PartitionVersion,
+  type RowCounts,
+  shortDigest,
+} from '../decide/compare-table.ts';
+import type { TableSchema } from '../decide/manifest.ts';
+import { isSqlRefusal, sqlRefusalReason } from '../definitions/sql-changes.ts';
 
-/** Identifies one state of a partition's rows. */
-export interface PartitionVersion {
-  /** The partition's data version, which starts at 1 and rises with each load. */
-  readonly version: number;
-  /**
-   * The ids of the partition's sub-partitions, separated by spaces. The version alone is not enough, because INSERT
-   * OVERWRITE and TRUNCATE replace a partition with a new one that may have the same version.
-   */
-  readonly ids: string;
-}
+export type BackupSql = Pick<ClusterSql, 'query' | 'ofLeader' | 'once' | 'close'>;
 
 interface Partition extends PartitionVersion {
   /** The size of one replica as the BEs reported it: 0 for some minutes after the first load. */
   readonly bytes: number;
+  /** The time of its version. */
+  readonly written: string;
 }
 
 /** The partitions of a database, by table name and then by partition name. */
@@ -38,82 +46,184 @@ export const combineSubPartitionVersions = (parts: readonly SubPartition[]): Par
     .join(' '),
 });
 
-/** Returns the partitions of a database, without temporary ones; empty if StarRocks does not answer. */
-export async function readPartitions(sql: ClusterSql, database: string): Promise<PartitionsByTable> {
-  const rows = await sql.ask(
-    `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, DATA_SIZE, REPLICATION_NUM, IS_TEMP FROM information_schema.partitions_meta WHERE DB_NAME = ${sqlLiteral(database)} ORDER BY PARTITION_ID`,
+/**
+ * Returns the partitions of a database, without temporary ones. The query has no ORDER BY, with which it fails on an FE
+ * of 3.5 over BEs of 4.x.
+ * @throws SqlFailure
+ */
+export async function readPartitions(sql: BackupSql, database: string): Promise<PartitionsByTable> {
+  const rows = await sql.query(
+    `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, VISIBLE_VERSION_TIME, DATA_SIZE, REPLICATION_NUM, IS_TEMP FROM information_schema.partitions_meta WHERE DB_NAME = ${sqlLiteral(database)}`,
   );
-  const found = new Map<string, Map<string, (SubPartition & Pick<Partition, 'bytes'>)[]>>();
-  for (const row of rows ?? []) {
-    const { TABLE_NAME: table = '', PARTITION_NAME: name = '', DATA_SIZE: size = '' } = row;
+  const found = new Map<string, Map<string, Partition>>();
+  const partsByName = new Map<string, SubPartition[]>();
+  for (const row of rows.toSorted((a, b) => Number(a['PARTITION_ID']) - Number(b['PARTITION_ID']))) {
+    const { TABLE_NAME: table = '', PARTITION_NAME: name = '', VISIBLE_VERSION_TIME: time = '' } = row;
     if (row['IS_TEMP'] === '1' || name === PLACEHOLDER_PARTITION_NAME) continue;
-    const partitions = found.get(table) ?? new Map();
-    const part = {
-      id: Number(row['PARTITION_ID']),
-      version: Number(row['VISIBLE_VERSION']),
-      bytes: bytesIn(size) / (Number(row['REPLICATION_NUM']) || 1),
-    };
-    found.set(table, partitions.set(name, [...(partitions.get(name) ?? []), part]));
+    const [key, partitions] = [sqlName(table, name), found.get(table) ?? new Map<string, Partition>()];
+    const part = { id: Number(row['PARTITION_ID']), version: Number(row['VISIBLE_VERSION']) };
+    const parts = [...(partsByName.get(key) ?? []), part];
+    const { bytes = 0, written = '' } = partitions.get(name) ?? {};
+    partsByName.set(key, parts);
+    found.set(table, partitions);
+    partitions.set(name, {
+      ...combineSubPartitionVersions(parts),
+      bytes: bytes + bytesIn(row['DATA_SIZE'] ?? '') / (Number(row['REPLICATION_NUM']) || 1),
+      written: time > written ? time : written,
+    });
   }
-  return new Map(
-    [...found].map(([table, partitions]) => [
-      table,
-      new Map(
-        [...partitions].map(([name, parts]) => [
-          name,
-          { ...combineSubPartitionVersions(parts), bytes: parts.reduce((sum, part) => sum + part.bytes, 0) },
-        ]),
-      ),
-    ]),
-  );
+  return found;
 }
 
 /** Parses a size. StarRocks 4.1 shows a plain number, and 3.5 a number with a unit. */
 const bytesIn = (size: string): number =>
   /^\d+$/.test(size) ? Number(size) : (parseStarRocksByteSize(size.toUpperCase()) ?? 0);
 
-/**
- * A partition's version, its number of rows, and the ids that distinguish it from a later partition of the same name.
- */
-export type PartitionRowCount = readonly [version: number, rows: number, ids?: string];
+/** Returns a table's columns with their types. @throws SqlFailure */
+export async function readColumnTypes(sql: BackupSql, database: string, table: string): Promise<Map<string, string>> {
+  const rows = await sql.query(`DESC ${sqlName(database, table)}`);
+  return new Map(rows.map(({ Field: name = '', Type: type = '' }) => [name, type]));
+}
 
-/** The row counts of a database, by table name and then by partition name. */
-export type RowCounts = Readonly<Record<string, Readonly<Record<string, PartitionRowCount>>>>;
+/** Returns the ids and schemas of those of these tables that exist, by name. @throws SqlFailure */
+async function readTableIdsAndSchemas(
+  sql: BackupSql,
+  database: string,
+  names: readonly string[],
+): Promise<Omit<LiveTable, 'partitions'>[]> {
+  const databaseId = (await listDatabases(sql)).find(({ name }) => name === database)?.id;
+  if (databaseId === undefined) return [];
+  const wanted = new Set(names);
+  const found: Omit<LiveTable, 'partitions'>[] = [];
+  for (const { table: name, path } of parseDataTables(
+    database,
+    databaseId,
+    await sql.query(showTablesStatement(databaseId)),
+  )) {
+    if (!wanted.has(name)) continue;
+    // Leave out the lengths of types, which releases show in different ways.
+    const columns = [...(await readColumnTypes(sql, database, name))].map(([column, type]) => [
+      column,
+      type.replaceAll(/\(.*?\)/g, ''),
+    ]);
+    const [base] = await sql.query(`SHOW PROC '/dbs/${path}/index_schema'`);
+    found.push({
+      name,
+      id: Number(path.split('/')[1]),
+      schema: [shortDigest(columns), Number(base?.['SchemaVersion'])],
+    });
+  }
+  return found;
+}
+
+/**
+ * Returns the schemas of tables, or none if StarRocks refuses to show one. A restore then cannot vouch for the tables
+ * after an interruption, and says so.
+ */
+export const readTableSchemas = (
+  sql: BackupSql,
+  database: string,
+  names: readonly string[],
+): Promise<Record<string, TableSchema>> =>
+  readTableIdsAndSchemas(sql, database, names).then(
+    all => Object.fromEntries(all.map(({ name, schema }) => [name, schema])),
+    error => (isSqlRefusal(error) ? {} : Promise.reject(error)),
+  );
+
+/** Returns those of these tables that exist, by name. @throws SqlFailure */
+export async function readLiveTables(
+  sql: BackupSql,
+  database: string,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, LiveTable>> {
+  const tables = await readTableIdsAndSchemas(sql, database, names);
+  const partitions = await readPartitions(sql, database);
+  return new Map(tables.map(one => [one.name, { ...one, partitions: partitions.get(one.name) ?? new Map() }]));
+}
 
 const PARTITIONS_PER_QUERY = 50;
-/** The version of a partition that was never loaded into. */
-const EMPTY_VERSION = 1;
-/** After this many unanswered queries, the rest of the database is not counted. */
-const MAX_UNANSWERED_QUERIES = 3;
+/** After this many queries that were too slow, the rest of the database is not counted. */
+const MAX_SLOW_QUERIES = 3;
+
+/** Sends a query that may be too slow for the time limit. It is sent again only if the FE was lost. */
+export const queryWithinTimeLimit = (sql: BackupSql, statement: string): Promise<SqlRow[]> =>
+  sql.once(statement).catch(error => {
+    if (error instanceof SqlFailure && (isTooSlow(error) || !isTransientFailure(error))) throw error;
+    return sql.query(statement);
+  });
+
+const isTooSlow = ({ fault, message }: SqlFailure): boolean => fault === 'timeout' || /time(d )?out/i.test(message);
+
+export interface CountedRows {
+  readonly counts: RowCounts;
+  /** By table, a clause that says why a partition that stood still has no count. */
+  readonly failures: Readonly<Record<string, string>>;
+}
 
 /**
- * Counts the rows of each partition, and records its version, so that a restore can be verified. Counts can be matched
- * by version, because a restored partition keeps the version that it had in the backup. Omits partitions that are
- * written to meanwhile, or whose count times out.
+ * Counts the rows of each partition, and records its version, so that a restore can be verified. Omits partitions that
+ * are written to meanwhile.
  */
-export async function countPartitionRows(sql: ClusterSql, name: string, tables: readonly string[]): Promise<RowCounts> {
-  const before = await readPartitions(sql, name);
-  const counted: (readonly [string, RowCounts[string]])[] = [];
-  let silent = 0;
-  for (const table of tables) {
-    const rows = new Map<string, PartitionRowCount>();
-    const partitions = [...(before.get(table) ?? [])];
-    for (const [partition, { version, ids }] of partitions)
-      if (version === EMPTY_VERSION) rows.set(partition, [version, 0, ids]);
-    const written = partitions.filter(([, { version }]) => version > EMPTY_VERSION);
-    for (let at = 0; at < written.length && silent < MAX_UNANSWERED_QUERIES; at += PARTITIONS_PER_QUERY) {
-      const some = written.slice(at, at + PARTITIONS_PER_QUERY);
-      const names = some.map(([partition]) => partition);
-      const answer = await sql.ask(countRowsStatement(name, table, names));
-      if (answer === null) silent++;
-      for (const [index, row] of (answer ?? []).entries()) {
-        const [partition, { version, ids }] = some[Number(row['part'] ?? index)] ?? ['', { version: 0, ids: '' }];
-        rows.set(partition, [version, Number(row['found']), ids]);
+export async function countPartitionRows(
+  sql: BackupSql,
+  name: string,
+  tables: readonly string[],
+): Promise<CountedRows> {
+  try {
+    const before = await readPartitions(sql, name);
+    const counts: [string, RowCounts[string]][] = [];
+    const errors: [string, SqlFailure][] = [];
+    for (const table of tables) {
+      const rows = new Map<string, PartitionRowCount>();
+      const partitions = [...(before.get(table) ?? [])];
+      for (const [partition, { version, ids }] of partitions)
+        if (version === EMPTY_PARTITION_VERSION) rows.set(partition, [version, 0, ids]);
+      const written = partitions.filter(([partition]) => !rows.has(partition));
+      for (let at = 0; at < written.length; at += PARTITIONS_PER_QUERY) {
+        const slow = errors.filter(([, error]) => isTooSlow(error))[MAX_SLOW_QUERIES - 1]?.[1];
+        const answer = slow ?? (await countRows(sql, name, table, written.slice(at, at + PARTITIONS_PER_QUERY)));
+        if (answer instanceof SqlFailure) errors.push([table, answer]);
+        else for (const [partition, count] of answer) rows.set(partition, count);
       }
+      counts.push([table, Object.fromEntries(rows)]);
     }
-    counted.push([table, Object.fromEntries(rows)]);
+    const after = await readPartitions(sql, name);
+    const failures = errors.filter(([table]) => after.has(table));
+    return {
+      counts: stillValidRowCounts(Object.fromEntries(counts), after),
+      failures: Object.fromEntries(failures.map(([table, error]) => [table, countFailureText(error)])),
+    };
+  } catch (error) {
+    if (!(error instanceof SqlFailure)) throw error;
+    return { counts: {}, failures: Object.fromEntries(tables.map(table => [table, countFailureText(error)])) };
   }
-  return stillValidRowCounts(Object.fromEntries(counted), await readPartitions(sql, name));
+}
+
+const countFailureText = (error: SqlFailure): string =>
+  isTooSlow(error) ? 'counting took longer than `timeouts.query`' : `counting failed (${sqlRefusalReason(error)})`;
+
+async function countRows(
+  sql: BackupSql,
+  database: string,
+  table: string,
+  partitions: readonly (readonly [string, PartitionVersion])[],
+): Promise<[string, PartitionRowCount][] | SqlFailure> {
+  try {
+    const rows = await queryWithinTimeLimit(
+      sql,
+      countRowsStatement(
+        database,
+        table,
+        partitions.map(([name]) => name),
+      ),
+    );
+    const found = new Map(rows.map(({ part, found: count }) => [Number(part), Number(count)]));
+    if (found.size !== partitions.length) return new SqlFailure('refused', 'its answer lacks a partition');
+    return partitions.map(([name, { version, ids }], at) => [name, [version, found.get(at) ?? 0, ids]]);
+  } catch (error) {
+    if (error instanceof SqlFailure) return error;
+    throw error;
+  }
 }
 
 /**
@@ -128,10 +238,6 @@ export const countRowsStatement = (database: string, table: string, partitions: 
         `SELECT ${at} AS part, COUNT(*) AS found FROM ${sqlName(database, table)}${partition === null ? '' : ` PARTITION (${sqlName(partition)})`}`,
     )
     .join(' UNION ALL ');
-
-/** Whether a partition has been neither written to nor replaced since it was counted. */
-export const isRowCountStillValid = (now: PartitionVersion | undefined, [version, , ids]: PartitionRowCount): boolean =>
-  now !== undefined && now.version === version && now.ids === ids;
 
 /** Returns the counts that are still valid for the partitions in `now`. */
 export const stillValidRowCounts = (
@@ -148,50 +254,3 @@ export const stillValidRowCounts = (
       ),
     ]),
   );
-
-type Counts = RowCounts[string];
-
-export interface RowCountComparison {
-  /** The number of partitions with as many rows as in the backup. */
-  readonly equal: number;
-  /** The number of rows in these partitions. */
-  readonly rows: number;
-  /** The number of partitions that cannot be compared: they were written to during the backup, or were not counted. */
-  readonly unknown: number;
-  /** One clause for each partition that lacks rows. */
-  readonly lost: readonly string[];
-}
-
-/**
- * Compares a restored table with the backup. A partition for which the backup has no count is `unknown`.
- * @param before the counts in the backup
- * @param now the partitions of the restored table, and the counts that could be taken
- */
-export function compareRowCountsWithBackup(
-  { name, before }: { readonly name: string; readonly before: Counts },
-  now: {
-    readonly name: string;
-    readonly partitions: ReadonlyMap<string, Pick<Partition, 'version'>> | undefined;
-    readonly rows: Counts;
-  },
-): RowCountComparison {
-  const { partitions } = now;
-  const counts = new Map(Object.entries(now.rows));
-  const lost: string[] = [];
-  const uncompared = new Set(partitions?.keys());
-  let equal = 0;
-  let sum = 0;
-  for (const [partition, [version, rows]] of Object.entries(before)) {
-    if (partition === PLACEHOLDER_PARTITION_NAME) continue;
-    // An unpartitioned table has one partition, named after the table.
-    const own = partition === name && partitions?.has(now.name) ? now.name : partition;
-    const there = partitions?.get(own);
-    const counted = counts.get(own);
-    uncompared.delete(own);
-    if (partitions !== undefined && there === undefined) lost.push(`partition ${partition} is missing`);
-    else if (there?.version !== version || counted === undefined) uncompared.add(own);
-    else if (counted[1] === rows) [equal, sum] = [equal + 1, sum + rows];
-    else lost.push(`partition ${partition} has ${counted[1]} of ${rows} rows`);
-  }
-  return { equal, rows: sum, unknown: uncompared.size, lost };
-}

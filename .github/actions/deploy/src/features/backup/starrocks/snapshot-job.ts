@@ -1,15 +1,13 @@
 import { DeployError } from '../../../base/error.ts';
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import type { Database } from '../../../remote/starrocks/databases.ts';
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../decide/decide-backup.ts';
 import type { OmittedTableOrDatabase } from '../decide/manifest.ts';
-import type { RowCounts } from './partitions.ts';
-
-/** The timeout of backup and restore jobs. StarRocks' default of one day is too short for a large database. */
-export const BACKUP_JOB_TIMEOUT_SECONDS = 3 * 86_400;
+import type { BackupSql } from './partitions.ts';
+import { readTableSchemas } from './partitions.ts';
 
 /** The suffix in the name of a snapshot that holds only selected tables instead of a whole database. */
 const PARTIAL_SUFFIX = '_part';
@@ -105,24 +103,12 @@ export const tablesMentionedInError = (refusal: string, tables: readonly string[
 };
 
 interface Repository {
-  readonly sql: ClusterSql;
+  readonly sql: BackupSql;
   readonly repository: string;
 }
 
-/** A snapshot that StarRocks works on, or has finished. */
-export interface StartedSnapshot {
-  readonly snapshot: string;
-  /** The id of the database. */
-  readonly id: string;
-  /** The tables that the database had when the snapshot began. */
-  readonly tables: readonly string[];
-  readonly missing: readonly OmittedTableOrDatabase[];
-  /** The row counts right after the snapshot was taken; absent until then. */
-  readonly rows?: RowCounts;
-}
-
 /** Returns the last backup job of a database; undefined if StarRocks remembers none, or the database is gone. */
-export async function lastBackupJob(sql: ClusterSql, { name }: Pick<Database, 'name'>): Promise<SqlRow | undefined> {
+export async function lastBackupJob(sql: BackupSql, { name }: Pick<Database, 'name'>): Promise<SqlRow | undefined> {
   try {
     return (await sql.query(`SHOW BACKUP FROM ${sqlName(name)}`))[0];
   } catch (error) {
@@ -132,7 +118,7 @@ export async function lastBackupJob(sql: ClusterSql, { name }: Pick<Database, 'n
 }
 
 /** Returns the tables that hold data, without materialized views: those rebuild their own data. */
-export const readDataTableNames = async (sql: ClusterSql, { name, id }: Database): Promise<string[]> =>
+export const readDataTableNames = async (sql: BackupSql, { name, id }: Database): Promise<string[]> =>
   parseDataTables(name, id, await sql.query(showTablesStatement(id)))
     .filter(({ materialized }) => !materialized)
     .map(({ table }) => table);
@@ -154,6 +140,7 @@ export async function beginSnapshot(
   without: ExcludedTables | null,
 ): Promise<StartedSnapshot> {
   const all = await readDataTableNames(to.sql, database);
+  const schemas = await readTableSchemas(to.sql, database.name, all);
   // If table names differ only in case, StarRocks backs up just one of them unless the statement lists them all.
   const hasTwins = new Set(all.map(name => name.toLowerCase())).size < all.length;
   const missing: OmittedTableOrDatabase[] = [];
@@ -169,7 +156,7 @@ export async function beginSnapshot(
     }
     const isWhole = bad === null && !hasTwins;
     const answer = await submitBackup(database, isWhole ? null : tables, to);
-    if (!(answer instanceof SqlFailure)) return { snapshot: answer, id: database.id, tables, missing };
+    if (!(answer instanceof SqlFailure)) return { snapshot: answer, id: database.id, tables, missing, schemas };
     bad = {
       tables: await findRefusedTables(database.name, tables, answer.message, to.sql),
       why: bareStarRocksErrorText(answer.message),
@@ -203,7 +190,7 @@ async function findRefusedTables(
   name: string,
   tables: readonly string[],
   why: string,
-  sql: ClusterSql,
+  sql: BackupSql,
 ): Promise<string[]> {
   // Most errors name the table at fault. The error about temporary partitions does not, so ask each table for them.
   if (!/temp(orary)? partition/i.test(why)) return tablesMentionedInError(why, tables);

@@ -1,14 +1,15 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../../base/error.ts';
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { isTestRestoreDatabase, readExistingTables } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { BackupBucket } from '../bucket/backup-bucket.ts';
-import type { BackupManifest } from '../decide/manifest.ts';
-import { isRowCountStillValid, type RowCounts, readPartitions } from './partitions.ts';
+import { isRowCountStillValid, type RowCounts } from '../decide/compare-table.ts';
+import { type BackupManifest, copiedUserDatabases } from '../decide/manifest.ts';
+import type { BackupSql } from './partitions.ts';
+import { queryWithinTimeLimit, readColumnTypes, readPartitions } from './partitions.ts';
 
 /** A partition that a test restore can use as a sample, because the backup recorded its row count. */
 export interface SamplePartition {
@@ -90,15 +91,15 @@ async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<Readonly
  * @param counts by database
  */
 export async function samplePartitionCandidates(
-  { sql, bucket }: { readonly sql: ClusterSql; readonly bucket: BackupBucket },
-  { databases }: Pick<BackupManifest, 'databases'>,
-  counts: Readonly<Record<string, RowCounts>>,
+  { sql, bucket }: { readonly sql: BackupSql; readonly bucket: BackupBucket },
+  backup: BackupManifest,
+  counts: ReadonlyMap<string, RowCounts>,
 ): Promise<SamplePartition[]> {
   const found: SamplePartition[] = [];
-  for (const [database, { snapshot }] of Object.entries(databases)) {
+  for (const [database, { snapshot }] of copiedUserDatabases(backup)) {
     const now = await readPartitions(sql, database);
     const sizes = await sizesIn(bucket, snapshot);
-    for (const [table, partitions] of Object.entries(counts[database] ?? {})) {
+    for (const [table, partitions] of Object.entries(counts.get(database) ?? {})) {
       for (const [name, counted] of Object.entries(partitions)) {
         const [, rows, ids = ''] = counted;
         const parts = ids.split(' ').map(id => sizes.get(id));
@@ -134,47 +135,39 @@ const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date
 
 /**
  * Compares the values of two partitions by a checksum.
- * @returns null if they have no comparable column, or if a query fails or times out
+ * @returns null if they have no comparable column
+ * @throws SqlFailure
  */
 export async function partitionsHaveSameValues(
-  sql: ClusterSql,
+  sql: BackupSql,
   one: PartitionRef,
   other: PartitionRef,
 ): Promise<boolean | null> {
-  const columns = await columnsOf(sql, one);
-  const others = await columnsOf(sql, other);
+  const columns = await readColumnTypes(sql, one.database, one.table);
+  const others = await readColumnTypes(sql, other.database, other.table);
   // Compare only columns that both tables have: somebody may have altered the original since the backup.
   const both = [...columns].filter(([name, type]) => EXACT_TYPES.test(type) && others.get(name) === type);
   if (both.length === 0) return null;
   const names = both.map(([name]) => name);
-  const first = await checksum(sql, one, names);
-  const second = first === null ? null : await checksum(sql, other, names);
-  return second === null ? null : first === second;
-}
-
-const nameOf = ({ database, table }: PartitionRef): string => sqlName(database, table);
-
-async function columnsOf(sql: ClusterSql, place: PartitionRef): Promise<ReadonlyMap<string, string>> {
-  const rows = (await sql.ask(`DESC ${nameOf(place)}`)) ?? [];
-  return new Map(rows.map(({ Field: name = '', Type: type = '' }) => [name, type]));
+  return (await checksum(sql, one, names)) === (await checksum(sql, other, names));
 }
 
 /**
  * Returns the row count and a checksum of a partition, which does not depend on the order of the rows. NULL values are
  * replaced with `~`, because one NULL would make the hash of its whole row NULL.
  */
-async function checksum(sql: ClusterSql, place: PartitionRef, columns: readonly string[]): Promise<string | null> {
+async function checksum(sql: BackupSql, place: PartitionRef, columns: readonly string[]): Promise<string> {
   const values = columns.map(name => `IFNULL(CAST(${sqlName(name)} AS STRING), '~')`);
   const partition = place.partition === null ? '' : ` PARTITION (${sqlName(place.partition)})`;
-  const rows = await sql.ask(
-    `SELECT COUNT(*) AS found, SUM(CAST(xx_hash3_64(${values.join(', ')}) AS LARGEINT)) AS hash FROM ${nameOf(place)}${partition}`,
+  const [row] = await queryWithinTimeLimit(
+    sql,
+    `SELECT COUNT(*) AS found, SUM(CAST(xx_hash3_64(${values.join(', ')}) AS LARGEINT)) AS hash FROM ${sqlName(place.database, place.table)}${partition}`,
   );
-  const [row] = rows ?? [];
-  return row === undefined ? null : `${row['found']} ${row['hash']}`;
+  return `${row?.['found']} ${row?.['hash']}`;
 }
 
 interface ProofContext {
-  readonly sql: ClusterSql;
+  readonly sql: BackupSql;
   readonly bucket: BackupBucket;
   /** The interval at which a test restore updates its record in the bucket, to show other runs that it is alive. */
   readonly beatMs: number;

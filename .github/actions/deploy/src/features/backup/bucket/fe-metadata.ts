@@ -1,0 +1,132 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../../../base/error.ts';
+import type { World } from '../../../planner/world/world.ts';
+import {
+  readMetadataImage,
+  restoredMetadataFolder,
+  writeMetadataImage,
+} from '../../../remote/machine/metadata-image.ts';
+import { storageKeysOf } from '../../../remote/starrocks/object-storage.ts';
+import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';
+import type { ClusterMachines } from '../../../run/cluster-machines.ts';
+import type { RunOptions } from '../../../run/run-state.ts';
+import { BACKUP_FILE_NAMES, type Backup, type SavedFeMetadata } from '../decide/manifest.ts';
+import { BACKUP_INTERRUPTED_PROBLEM, type JobPollingSettings, waitForNextPoll } from '../starrocks/copy-database.ts';
+import type { BackupSql } from '../starrocks/partitions.ts';
+import type { BackupBucket } from './backup-bucket.ts';
+import { type ArchiveLocation, downloadDecrypted, uploadEncrypted } from './encrypted-archive.ts';
+
+interface Connections {
+  readonly settings: VolumeSettings;
+  readonly machines: ClusterMachines;
+  readonly bucket: BackupBucket;
+  readonly sql: BackupSql;
+  readonly hosts: World['hosts'];
+  connect(): Promise<void>;
+}
+
+const imageOn = (machine: World['hosts'][string] | undefined): number =>
+  (machine?.known === true ? machine.value.fe.image : null) ?? -1;
+
+/** Copies an image (checkpoint) of the FE metadata between a machine and the bucket. */
+export class FeMetadataCopier {
+  readonly #options: RunOptions;
+  readonly #connected: Connections;
+  readonly #frontends: readonly CompiledHost[];
+
+  constructor(options: RunOptions, connected: Connections) {
+    this.#options = options;
+    this.#connected = connected;
+    this.#frontends = options.desired.cluster.hosts.filter(({ fe }) => fe !== null);
+  }
+
+  /**
+   * Asks StarRocks to write a new image. Does not wait, because StarRocks starts up to a minute later and the backup
+   * can copy data meanwhile.
+   * @returns a function that waits for the image and uploads it; it throws DeployError E_METADATA or E_STORAGE
+   */
+  async beginUpload(backup: string, pace: JobPollingSettings): Promise<() => Promise<SavedFeMetadata>> {
+    const { sql, hosts, machines } = this.#connected;
+    // Remember the highest image number of all FEs; only a higher one counts as new. An FE that was down may fetch the
+    // others' old image, which would look new if that FE were compared with itself.
+    const before = Math.max(...this.#frontends.map(({ address }) => imageOn(hosts[address])));
+    const refusal = await sql.query('ALTER SYSTEM CREATE IMAGE').then(
+      () => null,
+      error => {
+        if (!(error instanceof SqlFailure)) throw error;
+        return metadataNotSavedError(bareStarRocksErrorText(error.message));
+      },
+    );
+    return async () => {
+      if (refusal !== null) throw refusal;
+      const { host, image } = await this.#waitForNewImage(before, pace);
+      this.#options.onProgress({ host: null, service: null, doing: 'copying the metadata of the FEs' });
+      const archive = readMetadataImage({ host, connection: machines.connections.reached(host.address) }, image);
+      return { host: host.address, image, ...(await uploadEncrypted(archive, this.#location(backup))) };
+    };
+  }
+
+  async #waitForNewImage(before: number, pace: JobPollingSettings): Promise<{ host: CompiledHost; image: number }> {
+    const { desired, signal, onProgress } = this.#options;
+    const { image: seconds } = desired.cluster.timeouts;
+    const end = performance.now() + seconds * 1000;
+    for (;;) {
+      let isHeard = false;
+      for (const host of this.#frontends) {
+        const seen = await this.#connected.machines.connections.observe(host);
+        if (imageOn(seen) > before) return { host, image: imageOn(seen) };
+        isHeard ||= seen.known;
+      }
+      if (performance.now() >= end)
+        throw metadataNotSavedError(`no FE has written a new image within ${seconds} s`, CHECKPOINT_HINT);
+      // Reconnect if no machine answered: SSH connections may have broken during the hours of the copy.
+      if (!isHeard) await this.#connected.connect();
+      onProgress({ host: null, service: null, doing: 'waiting for an image of the metadata' });
+      await waitForNextPoll(pace, signal, BACKUP_INTERRUPTED_PROBLEM);
+    }
+  }
+
+  /**
+   * Chooses a folder next to an FE's own metadata for the image of a backup.
+   * @throws DeployError E_RESTORE if the backup has no image, or no machine can take it
+   */
+  prepareDownload({ name, metadata }: Backup): { where: string; image: number; download: () => Promise<void> } {
+    const { hosts, machines } = this.#connected;
+    if (metadata === undefined)
+      throw restoreError(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
+    const reached = this.#frontends.filter(({ address }) => hosts[address]?.known === true);
+    // Prefer the machine from which the image was taken, because the metadata has the identity of that machine's FE.
+    const host = reached.find(({ address }) => address === metadata.host) ?? reached[0];
+    if (host === undefined)
+      throw restoreError('No machine with an FE can be reached.', 'Start one, or check its SSH server.');
+    const folder = restoredMetadataFolder(host, name);
+    const download = async () => {
+      // Download the archive once only to verify it. Its checksum is known only after the last byte, and tar, which
+      // runs as root on the machine, must not get unverified data.
+      for await (const _chunk of downloadDecrypted(metadata, this.#location(name)));
+      const machine = { host, connection: machines.connections.reached(host.address) };
+      await writeMetadataImage(machine, folder, downloadDecrypted(metadata, this.#location(name)));
+    };
+    return { where: `${folder} on ${host.address}`, image: metadata.image, download };
+  }
+
+  /**
+   * Returns where the image goes in the bucket, and its encryption key. The metadata holds password hashes and the keys
+   * of catalogs, which other readers of the bucket must not see.
+   */
+  #location(backup: string): ArchiveLocation {
+    const { bucket, settings } = this.#connected;
+    const key = storageKeysOf(settings)?.secretAccessKey;
+    if (key === undefined) throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
+    return { bucket, name: `${backup}/${BACKUP_FILE_NAMES.metadata}`, key };
+  }
+}
+
+const CHECKPOINT_HINT = 'Search fe.log of the FEs for "checkpoint". `timeouts.image` sets the limit.';
+
+const metadataNotSavedError = (why: string, hint = 'Fix that, and run the backup again.'): DeployError =>
+  new DeployError({ code: 'E_METADATA', message: `The metadata of the FEs is not in the backup: ${why}.`, hint });
+
+const restoreError = (message: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_RESTORE', message, hint });

@@ -1,0 +1,162 @@
+import { DeployError } from '../../../base/error.ts';
+import { shellQuote } from '../../../base/shell-text.ts';
+import type { ExternalBackupSource } from '../../../remote/repository/external-backups.ts';
+import {
+  type Backup,
+  backupContentsSummary,
+  copiedUserDatabases,
+  isManifestLost,
+  type SelectedDatabases,
+  selectionIncludesDatabases,
+  tableNamesOf,
+} from './manifest.ts';
+
+/** The backups that a restore can read. */
+export interface BackupCatalog {
+  /** The newest first. */
+  readonly backups: readonly Backup[];
+  /** Set if they are in the folder of another cluster. */
+  readonly source?: Pick<ExternalBackupSource, 'location' | 'cluster'> | undefined;
+}
+
+export interface BackupWish {
+  /** The name of the backup; '' to choose one. */
+  readonly name: string;
+  /** The arguments of the command, without `--from`. */
+  readonly words: readonly string[];
+  /** Whether a backup was meant to hold the wanted part. The newest of these is taken, even if it lacks that part. */
+  readonly covers: (one: Backup) => boolean;
+  /** Whether a backup does hold it. */
+  readonly has: (one: Backup) => boolean;
+  /** Whether this cluster had restored the wanted part of another cluster before it made its own backup. */
+  readonly supersedes?: (own: Backup, other: Backup) => boolean;
+}
+
+/**
+ * Returns the backup to restore from: the one that is named, or else the newest, if nobody could mean another.
+ * @throws DeployError E_RESTORE if there is none, or if two choices are reasonable; it then has the command for each
+ */
+export function chooseBackup(catalog: BackupCatalog, wish: BackupWish): Backup {
+  const { backups } = catalog;
+  refuseClusterSnapshots(backups);
+  if (wish.name !== '') {
+    const named = backups.find(one => one.name === wish.name && !isManifestLost(one));
+    if (named === undefined) throw noSuchBackupError(catalog, wish.name);
+    return named;
+  }
+  const [first, ...rivals] = newestOfEachCluster(backups, wish);
+  if (first === undefined) throw noSuchBackupError(catalog, '');
+  if (first.damaged === undefined && rivals.length === 0) return first;
+  const choices = [first, ...rivals].flatMap(one =>
+    one.damaged === undefined ? one : [one, ...otherBackupsThatHave(backups, one, wish.has).slice(0, 1)],
+  );
+  throw new DeployError({
+    code: 'E_RESTORE',
+    message:
+      first.damaged === undefined
+        ? `${rivals.length + 1} clusters of this name have backups, and this run cannot know which you mean.`
+        : `The newest backup, ${first.name}, is damaged: ${first.damaged.why}.`,
+    detail: [...new Set(choices)]
+      .filter(one => !isManifestLost(one))
+      .flatMap(one => [`${choiceText(one)}:`, `  ${restoreCommand(catalog, wish.words, one)}`]),
+    hint: 'Choose a backup with `--from`. `npm run restore` shows all of them.',
+  });
+}
+
+/**
+ * Returns the newest backup with data, if possible one of this cluster and of all wanted databases.
+ * @throws DeployError E_RESTORE if there is none
+ */
+export function chooseBackupToProve(backups: readonly Backup[], wanted: SelectedDatabases): Backup {
+  refuseClusterSnapshots(backups);
+  const rank = (one: Backup): number =>
+    2 * Number(one.foreign === true) + Number(!selectionIncludesDatabases(one.chosen, wanted));
+  const [best] = backups.filter(one => copiedUserDatabases(one).length > 0).toSorted((a, b) => rank(a) - rank(b));
+  if (best === undefined) throw noSuchBackupError({ backups }, '');
+  return best;
+}
+
+/**
+ * Returns this cluster's newest backup, followed by that of each other cluster that somebody could mean instead. A
+ * cluster that was founded anew backs up its scratch data, or empty tables with the names of the lost ones.
+ */
+function newestOfEachCluster(backups: readonly Backup[], { covers, has, supersedes }: BackupWish): Backup[] {
+  const fitting = backups.filter(one => covers(one) || isManifestLost(one));
+  const own = fitting.find(one => one.foreign !== true);
+  const foreign = fitting.filter(one => one.foreign === true);
+  const ids = [...new Set(foreign.flatMap(one => one.cluster_id ?? []))];
+  // A backup of format 1 has no id. It counts as another cluster's only if no backup has one.
+  const others = ids.length === 0 ? foreign.slice(0, 1) : ids.flatMap(id => foreign.find(isOfCluster(id)) ?? []);
+  if (own === undefined) return others;
+  const firstOwn = backups.findLast(one => one.foreign !== true)?.name ?? '';
+  const isEarlier = ({ cluster_id: id }: Backup): boolean => (backups.findLast(isOfCluster(id))?.name ?? '') < firstOwn;
+  const isRival = (other: Backup): boolean =>
+    isEarlier(other) && backups.filter(isOfCluster(other.cluster_id)).some(has) && supersedes?.(own, other) !== true;
+  return [own, ...others.filter(isRival)];
+}
+
+const isOfCluster =
+  (id: string | undefined) =>
+  (one: Backup): boolean =>
+    one.foreign === true && one.cluster_id === id;
+
+function choiceText(one: Backup): string {
+  const other = `another cluster${one.cluster_id === undefined ? '' : `, with the id ${one.cluster_id}`}`;
+  return `${one.damaged === undefined ? '' : 'DAMAGED, '}${backupContentsSummary(one)} of ${one.foreign === true ? other : 'this cluster'}`;
+}
+
+/** Returns the undamaged backups besides `backup` that have something: first those of its cluster, the newest first. */
+function otherBackupsThatHave(all: readonly Backup[], backup: Backup, has: (one: Backup) => boolean): Backup[] {
+  const isKin = ({ cluster_id: id = backup.cluster_id }: Backup): number => Number(id === backup.cluster_id);
+  return all
+    .filter(one => one.name !== backup.name && one.damaged === undefined && has(one))
+    .toSorted((a, b) => isKin(b) - isKin(a));
+}
+
+/** @param what `sales.orders` or `sales`; the name of a database has no dot */
+export const backupHolds = (backup: Backup, what: string): boolean =>
+  tableNamesOf(backup).some(name => name === what || name.split('.')[0] === what);
+
+/**
+ * Returns a sentence with the command that restores a table or a database from the newest other backup that has it;
+ * null if none has it.
+ */
+export function otherBackupAdvice(catalog: BackupCatalog, backup: Backup, what: string): string | null {
+  const [other] = otherBackupsThatHave(catalog.backups, backup, one => backupHolds(one, what));
+  if (other === undefined) return null;
+  return `The newest other backup that has ${what} is ${other.name}: \`${restoreCommand(catalog, [what], other)}\`.`;
+}
+
+/** Returns the hint for a table or a database that a backup has lost. */
+export const lostDataHint = (catalog: BackupCatalog, backup: Backup, what: string): string =>
+  otherBackupAdvice(catalog, backup, what) ??
+  `No other backup has ${what}. Tables that have all their files come back one by one.`;
+
+/** Returns the command line of a restore, for a person to copy. */
+export function restoreCommand({ source }: Partial<BackupCatalog>, words: readonly string[], from?: Backup): string {
+  const folder = source === undefined ? '' : `${source.location}/${source.cluster}/`;
+  const all = [...words, ...(from === undefined ? [] : ['--from', `${folder}${from.name}`])];
+  return `npm run restore -- ${all.map(word => (/^[\p{L}\p{N}_.,:/-]+$/u.test(word) ? word : shellQuote(word))).join(' ')}`;
+}
+
+function noSuchBackupError({ source }: BackupCatalog, name: string): DeployError {
+  const of = source === undefined ? 'this cluster' : source.cluster;
+  return new DeployError({
+    code: 'E_RESTORE',
+    message: name === '' ? `The bucket has no backup of ${of}.` : `The bucket has no backup ${name}.`,
+    hint:
+      source === undefined
+        ? '`npm run backup -- --list` shows the backups. Check `backup.location` in cluster.yaml, and the name of the cluster.'
+        : 'Write `backup.location` of the other cluster, a slash and its name. `npm run restore` with only `--from` shows its backups.',
+  });
+}
+
+function refuseClusterSnapshots(backups: readonly Backup[]): void {
+  const [path] = backups.flatMap(one => one.cluster_snapshot ?? []);
+  if (path === undefined) return;
+  throw new DeployError({
+    code: 'E_RESTORE',
+    message: `The data of this cluster is on object storage, so there is only a snapshot of the whole cluster, in ${path}.`,
+    hint: 'For a table dropped since yesterday, try RECOVER TABLE. For a lost cluster, follow "Restore the cluster" on StarRocks\' page "Cluster Snapshot".',
+  });
+}

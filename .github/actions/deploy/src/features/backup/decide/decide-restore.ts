@@ -1,0 +1,185 @@
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
+import { DeployError } from '../../../base/error.ts';
+import type { ExistingTables } from '../../../remote/starrocks/databases.ts';
+import type { ItemResult } from '../../../report/item-result.ts';
+import { type BackupCatalog, backupHolds, chooseBackup, otherBackupAdvice } from './choose-backup.ts';
+import {
+  type Backup,
+  backupStartTime,
+  copiedUserDatabases,
+  type SelectedDatabases,
+  selectionIncludesDatabases,
+  tableNamesOf,
+} from './manifest.ts';
+import {
+  planRestoreToOriginalNames,
+  type RestorePlan,
+  type RestoreScope,
+  resolveRestoreNameConflicts,
+  restoredPartName,
+  restoreScopeName,
+  scopeHasDatabase,
+  withRestoredSuffix,
+} from './restore-plan.ts';
+import { jobOfRecordedRestore, type RecordedRestore, type RestoreJob } from './restore-record.ts';
+
+/** Everything that a restore observes before it decides. */
+export interface RestoreWorld extends BackupCatalog {
+  readonly tables: ExistingTables;
+  /** The recorded restores of this cluster, the newest first. */
+  readonly restores: readonly RecordedRestore[];
+  /** By database, the last restore job. */
+  readonly jobs: ReadonlyMap<string, RestoreJob>;
+}
+
+export interface RestoreIntent {
+  readonly scope: RestoreScope;
+  /** The name of the backup; '' to choose one. */
+  readonly from: string;
+  /** The databases that `all` stands for. */
+  readonly databases: SelectedDatabases;
+}
+
+/** The restore of one database's data. */
+export interface RestoreStep {
+  readonly plan: RestorePlan;
+  /** The record of an unfinished restore that this step goes on with; null if the step sends a RESTORE. */
+  readonly resumes: RecordedRestore | null;
+}
+
+export interface RestoreDecision {
+  readonly backup: Backup;
+  readonly steps: readonly RestoreStep[];
+  /** False if an earlier run has restored users and grants. They may have been revoked on purpose since. */
+  readonly restoresDefinitions: boolean;
+  /** The results that are known before anything runs: damage, and the parts that the backup lacks. */
+  readonly results: readonly ItemResult[];
+  readonly notes: readonly string[];
+}
+
+/**
+ * Decides which backup a restore reads, under which names the data comes back, and which unfinished restores go on.
+ * @throws DeployError E_RESTORE if a person has to choose, if the backup lacks the part, or if no name is free
+ */
+export function decideRestore(intent: RestoreIntent, world: RestoreWorld): RestoreDecision {
+  const { scope } = intent;
+  const backup = backupToRestore(intent, world);
+  refuseIfBackupLacksScope(scope, backup, world);
+  const resumed = resumableSteps(scope, backup, world);
+  const others = planRestoreToOriginalNames(scope, backup).filter(plan => !resumed.some(isStepOf(plan)));
+  const fresh = resolveRestoreNameConflicts(scope, others, world.tables).map(plan => ({ plan, resumes: null }));
+  return {
+    backup,
+    // Unfinished restores come first, because StarRocks may be deleting the old partitions of their tables.
+    steps: [...resumed, ...fresh],
+    restoresDefinitions: resumed.length === 0 || fresh.length > 0 || resumed.some(owesDefinitions),
+    results: [...damageResults(backup), ...leftOutResults(intent, backup, world)],
+    notes: [...foreignBackupNotes(backup, world), ...olderTableNotes(scope, backup, world)],
+  };
+}
+
+const isStepOf = (plan: RestorePlan) => (step: RestoreStep) => step.plan.from === plan.from;
+const owesDefinitions = ({ resumes }: RestoreStep): boolean => resumes?.todo.includes('definitions') === true;
+
+function backupToRestore({ scope, from, databases }: RestoreIntent, world: RestoreWorld): Backup {
+  // An unfinished restore keeps its backup. A newer one may be that of the half-restored cluster.
+  const unfinished = world.backups.find(one => resumableSteps(scope, one, world).length > 0);
+  if (from === '' && unfinished !== undefined) return unfinished;
+  const hasData = (one: Backup): boolean => copiedUserDatabases(one).length > 0;
+  const wanted = scope.kind === 'all' ? databases : [scope.database];
+  const coversAll = (one: Backup): boolean => hasData(one) && selectionIncludesDatabases(one.chosen, wanted);
+  const chosen = scope.kind === 'all' && scope.databases !== null ? ['--databases', scope.databases.join()] : [];
+  return chooseBackup(world, {
+    name: from,
+    words: [restoreScopeName(scope), ...chosen],
+    covers: one => coversAll(one) || (hasData(one) && !world.backups.some(isSameClusterAnd(one, coversAll))),
+    has: one => planRestoreToOriginalNames(scope, one).length > 0,
+    supersedes: (own, other) =>
+      planRestoreToOriginalNames(scope, other).every(({ from: database }) =>
+        world.restores.some(one => one.what === database && hasMovedIn(one, other, own, world)),
+      ),
+  });
+}
+
+const isSameClusterAnd = (backup: Backup, test: (one: Backup) => boolean) => (one: Backup) =>
+  one.foreign === backup.foreign && one.cluster_id === backup.cluster_id && test(one);
+
+/** Whether this restore has brought a database of the other cluster here, before this cluster made its backup. */
+const hasMovedIn = (restore: RecordedRestore, other: Backup, own: Backup, { backups }: RestoreWorld): boolean =>
+  restore.isVerified === true &&
+  !restore.isCopy &&
+  restore.started < backupStartTime(own).toISOString() &&
+  backups.some(isSameClusterAnd(other, ({ name }) => name === restore.backup));
+
+/** Returns the restores from this backup that the record calls unfinished, and whose tables are there or on the way. */
+function resumableSteps(scope: RestoreScope, backup: Backup, { restores, jobs, tables }: RestoreWorld): RestoreStep[] {
+  return planRestoreToOriginalNames(scope, backup).flatMap(original => {
+    const resumes = restores.find(({ what }) => what === restoredPartName(original));
+    if (resumes?.backup !== backup.name || resumes.todo.length === 0) return [];
+    if (resumes.isCopy && scope.kind === 'all') return [];
+    const plan = resumes.isCopy ? withRestoredSuffix(original) : original;
+    const job = jobOfRecordedRestore(resumes, plan.snapshot, jobs.get(plan.to));
+    const hasEnded = resumes.digests !== undefined || job?.state === 'finished';
+    const isThere = plan.tables.some(({ to }) => tables.get(plan.to)?.has(to));
+    return (hasEnded ? isThere : job !== undefined) ? { plan, resumes } : [];
+  });
+}
+
+function refuseIfBackupLacksScope(scope: RestoreScope, backup: Backup, world: RestoreWorld): void {
+  const known = [...copiedUserDatabases(backup).map(([name]) => name), ...(backup.without_tables ?? [])];
+  const names = scope.kind === 'table' ? tableNamesOf(backup) : known;
+  const wanted = scope.kind === 'all' ? (scope.databases ?? []) : [restoreScopeName(scope)];
+  const absent = wanted.find(name => !names.includes(name));
+  if (absent === undefined) return;
+  const omitted = backup.missing.find(({ what }) => what === absent || what === absent.split('.')[0]);
+  const meant = nearestMatch(absent, [...known, ...tableNamesOf(backup)]);
+  const listing = `It has the databases ${known.join(', ') || 'of an empty cluster'}. Write a table as DATABASE.TABLE.`;
+  const guess = meant === undefined ? listing : `Did you mean ${meant}?`;
+  throw new DeployError({
+    code: 'E_RESTORE',
+    message:
+      omitted === undefined
+        ? `The backup ${backup.name} has no database and no table ${absent}.`
+        : `The backup ${backup.name} could not copy ${absent}: ${omitted.why.replace(/\.$/, '')}.`,
+    hint: otherBackupAdvice(world, backup, absent) ?? (omitted === undefined ? guess : 'No other backup has it.'),
+  });
+}
+
+const damageResults = ({ name, damaged }: Backup): ItemResult[] =>
+  damaged === undefined
+    ? []
+    : [{ item: 'backup', name, kind: 'damaged', message: `The backup ${name} is damaged: ${damaged.why}.` }];
+
+function leftOutResults({ scope, databases }: RestoreIntent, backup: Backup, world: RestoreWorld): ItemResult[] {
+  const { name, chosen, missing } = backup;
+  const isWanted = (what: string): boolean => scope.kind !== 'table' && isInScope(scope, what);
+  const results = missing
+    .filter(({ what }) => isWanted(what))
+    .map(({ what }): ItemResult => {
+      const message = `The backup ${name} lacks ${what}. ${otherBackupAdvice(world, backup, what) ?? 'So do all others.'}`;
+      return { item: what.includes('.') ? 'table' : 'database', name: what, kind: 'left-out', message };
+    });
+  if (scope.kind !== 'all' || selectionIncludesDatabases(chosen, databases)) return results;
+  const message = `The backup ${name} was made of ${abbreviateList(chosen ?? [], 5)} only.`;
+  return [...results, { item: 'backup', name, kind: 'left-out', message }];
+}
+
+const isInScope = (scope: RestoreScope, what: string): boolean => scopeHasDatabase(scope, what.split('.')[0] ?? '');
+
+const foreignBackupNotes = ({ name, foreign }: Backup, { source }: RestoreWorld): string[] =>
+  foreign === true && source === undefined
+    ? [`Another cluster of this name, or an earlier one on these machines, has made the backup ${name}.`]
+    : [];
+
+/** Names the tables that only older backups have. Somebody may have dropped them by mistake before this backup. */
+function olderTableNotes(scope: RestoreScope, backup: Backup, world: RestoreWorld): string[] {
+  if (scope.kind === 'table') return [];
+  const older = world.backups.filter(isSameClusterAnd(backup, one => one.name < backup.name && !one.damaged));
+  const known = new Set([...tableNamesOf(backup), ...backup.missing.map(({ what }) => what)]);
+  const gone = [...new Set(older.flatMap(tableNamesOf))].filter(
+    name => isInScope(scope, name) && !known.has(name) && !known.has(name.split('.')[0] ?? ''),
+  );
+  const named = gone.map(name => `${name} (${older.find(one => backupHolds(one, name))?.name})`);
+  return gone.length === 0 ? [] : [`Only older backups have ${abbreviateList(named, 5)}. \`--from\` takes one.`];
+}

@@ -1,0 +1,87 @@
+/** The record of one restore of a database or a table. It is written before StarRocks begins. */
+export interface RecordedRestore {
+  /** `sales` or `sales.orders`. A later restore of the same thing replaces this entry. */
+  readonly what: string;
+  /** The database that gets the tables. */
+  readonly into: string;
+  /** The name of the backup. */
+  readonly backup: string;
+  /** When the restore began, in ISO 8601. */
+  readonly started: string;
+  /** The data goes beside the original, under a name with a suffix. */
+  readonly isCopy: boolean;
+  /** The `restoreJobKey` of the target database before this restore. A job with that key is not this restore's. */
+  readonly earlierJob: string;
+  /** The work that is left. The restore is finished if there is none. */
+  readonly todo: readonly ('rows' | 'definitions')[];
+  /** By table, its `tableDigest` as StarRocks restored it. Absent until a run has seen the end of the job. */
+  readonly digests?: Readonly<Record<string, string>>;
+  /** Every table was compared with the backup, and is equal. */
+  readonly isVerified?: boolean;
+}
+
+/**
+ * The restores of one cluster. A majority of the FE machines has the newest version in `state/restores.json`, because
+ * the bucket may be read-only. If that file is lost, nothing is resumed or swapped.
+ */
+export interface RestoreRecord {
+  readonly format: 1;
+  readonly cluster_id: string;
+  /** Rises with each change, so that the newest of the machines' copies can be told. */
+  readonly revision: number;
+  /** The newest first. */
+  readonly restores: readonly RecordedRestore[];
+}
+
+/** How many finished restores a record keeps. */
+const KEPT_RESTORES = 200;
+
+/**
+ * Returns the newest record of this cluster, or an empty one.
+ * @param texts the file of each machine; it may be empty, broken, or left from an earlier cluster
+ */
+export function newestRestoreRecord(texts: readonly string[], clusterId: string): RestoreRecord {
+  let newest: RestoreRecord = { format: 1, cluster_id: clusterId, revision: 0, restores: [] };
+  for (const text of texts) {
+    try {
+      const found = JSON.parse(text);
+      const isOwn = found.format === 1 && found.cluster_id === clusterId && Array.isArray(found.restores);
+      if (isOwn && found.revision > newest.revision) newest = found;
+    } catch {
+      // This machine has no record, and another one may.
+    }
+  }
+  return newest;
+}
+
+/** Returns the next version of a record, in which these entries replace those about the same things. */
+export function recordWithRestores(record: RestoreRecord, entries: readonly RecordedRestore[]): RestoreRecord {
+  // StarRocks remembers one job for each database. A new one ends the restores that only their job could vouch for.
+  const replaces = (old: RecordedRestore, one: RecordedRestore): boolean =>
+    one.what === old.what || (one.into === old.into && old.todo.length > 0 && old.digests === undefined);
+  const others = record.restores.filter(old => !entries.some(one => replaces(old, one)));
+  const restores = [...entries, ...others].filter(({ todo }, at) => todo.length > 0 || at < KEPT_RESTORES);
+  return { ...record, revision: record.revision + 1, restores };
+}
+
+/** A database's last restore job, as SHOW RESTORE has it. */
+export interface RestoreJob {
+  /** The tables that the job creates get higher ids. */
+  readonly id: number;
+  readonly snapshot: string;
+  readonly state: 'running' | 'finished' | 'cancelled';
+  /** In the session's time zone, as `2026-12-24 09:00:00`. */
+  readonly finished: string;
+}
+
+/** Tells a job from the ended one before it. The id alone cannot, because it is -1 until a job has begun its work. */
+export const restoreJobKey = (job: RestoreJob | undefined): string =>
+  job === undefined ? '' : `${job.id} ${job.state}`;
+
+/** Returns the job if the recorded restore has started it, and StarRocks has not given it up. */
+export const jobOfRecordedRestore = (
+  { earlierJob }: RecordedRestore,
+  snapshot: string,
+  job: RestoreJob | undefined,
+): RestoreJob | undefined =>
+  job?.snapshot === snapshot && job.state !== 'cancelled' && restoreJobKey(job) !== earlierJob ? job : undefined;

@@ -1,0 +1,95 @@
+import { SqlFailure } from '../../remote/starrocks/sql-failure.ts';
+import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
+import { readSnapshotInfo, snapshotPartitionVersions } from './bucket/snapshot-info.ts';
+import {
+  compareTable,
+  isAsRestored,
+  type LiveTable,
+  notCompared,
+  type RestoreEvidence,
+  savedTablesOf,
+  type TableComparison,
+  tableDigest,
+} from './decide/compare-table.ts';
+import type { Backup } from './decide/manifest.ts';
+import type { RestorePlan } from './decide/restore-plan.ts';
+import { executeSqlChanges, type RejectedSqlChange, sqlRefusalReason } from './definitions/sql-changes.ts';
+import {
+  changesToDisablePartitionExpiry,
+  type PartitionExpiry,
+  readPartitionExpiry,
+} from './definitions/tables-and-views.ts';
+import { type BackupSql, countPartitionRows, readLiveTables } from './starrocks/partitions.ts';
+
+export interface ExaminedTables {
+  /** By the name of the restored table. */
+  readonly compared: ReadonlyMap<string, TableComparison>;
+  /** The `tableDigest` of each table that is as StarRocks has restored it; null if the tables could not be read. */
+  readonly digests: Readonly<Record<string, string>> | null;
+  /** A query has failed, so another run may be able to compare more. */
+  readonly mayCompareLater: boolean;
+  /** By table, the partition expiry that was switched off, with its old values. */
+  readonly suspended: ReadonlyMap<string, PartitionExpiry>;
+  readonly notSuspended: readonly RejectedSqlChange[];
+}
+
+/**
+ * Compares the tables of a finished restore job with the backup, and switches off their partition expiry. A table that
+ * somebody has changed since the job is neither compared nor altered.
+ */
+export async function examineRestoredTables(
+  run: BackupOrRestoreRun,
+  backup: Backup,
+  plan: RestorePlan,
+  evidence: RestoreEvidence,
+): Promise<ExaminedTables> {
+  const { sql, bucket } = run.connected;
+  run.doing(`comparing ${plan.to} with the backup`);
+  const info = await readSnapshotInfo(bucket, plan.snapshot);
+  const saved = savedTablesOf(backup, plan, info && snapshotPartitionVersions(info), await bucket.rowCountsOf(backup));
+  const names = [...saved.keys()];
+  const live = await readLiveTables(sql, plan.to, names).catch(error => {
+    if (error instanceof SqlFailure) return error;
+    throw error;
+  });
+  if (live instanceof SqlFailure) {
+    const failed = notCompared(`its partitions could not be read (${sqlRefusalReason(live)})`);
+    const compared = new Map(names.map(name => [name, failed]));
+    return { compared, digests: null, mayCompareLater: true, ...(await suspendExpiry(sql, plan.to, names)) };
+  }
+  const intact = new Map<string, LiveTable>();
+  for (const [name, one] of saved) {
+    const table = live.get(name);
+    if (table !== undefined && isAsRestored(table, one, evidence)) intact.set(name, table);
+  }
+  const expiry = await suspendExpiry(sql, plan.to, [...intact.keys()]);
+  const { counts, failures } = await countPartitionRows(sql, plan.to, [...intact.keys()]);
+  const [counted, failed] = [new Map(Object.entries(counts)), new Map(Object.entries(failures))];
+  const compared = [...saved].map(([name, one]): [string, TableComparison] => {
+    const table = intact.get(name);
+    if (table === undefined) return [name, notCompared(live.has(name) ? CHANGED_SINCE : 'somebody has dropped it')];
+    return [name, compareTable(one, table, { counts: counted.get(name) ?? {}, failure: failed.get(name) })];
+  });
+  const digests = Object.fromEntries([...intact].map(([name, table]) => [name, tableDigest(table)]));
+  return { compared: new Map(compared), digests, mayCompareLater: failed.size > 0, ...expiry };
+}
+
+const CHANGED_SINCE =
+  'it may have been changed since an earlier run brought it back. Another restore puts a copy beside it';
+
+/** Otherwise StarRocks would delete the partitions beyond a table's retention minutes after the restore. */
+async function suspendExpiry(
+  sql: BackupSql,
+  database: string,
+  tables: readonly string[],
+): Promise<Pick<ExaminedTables, 'suspended' | 'notSuspended'>> {
+  const suspended = new Map<string, PartitionExpiry>();
+  const notSuspended: RejectedSqlChange[] = [];
+  for (const table of tables) {
+    const expiry = await readPartitionExpiry(sql, { database, table });
+    const refused = await executeSqlChanges(sql, changesToDisablePartitionExpiry({ database, table }, expiry));
+    if (refused.length === 0) suspended.set(table, expiry);
+    notSuspended.push(...refused);
+  }
+  return { suspended, notSuspended };
+}

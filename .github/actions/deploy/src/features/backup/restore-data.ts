@@ -1,0 +1,158 @@
+import { DeployError } from '../../base/error.ts';
+import type { ItemResult } from '../../report/item-result.ts';
+import type { BackupAccess } from './backup-connections.ts';
+import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
+import { markBackupDamaged } from './check-backups.ts';
+import { type BackupCatalog, lostDataHint } from './decide/choose-backup.ts';
+import type { RestoreEvidence } from './decide/compare-table.ts';
+import type { RestoreStep } from './decide/decide-restore.ts';
+import { type Backup, backupStartTime, utcMinuteText } from './decide/manifest.ts';
+import { type RestorePlan, restoredPartName, restoresUnderDifferentName } from './decide/restore-plan.ts';
+import {
+  jobOfRecordedRestore,
+  newestRestoreRecord,
+  type RecordedRestore,
+  type RestoreRecord,
+  recordWithRestores,
+} from './decide/restore-record.ts';
+import { comparisonSummary, isGoodResult, resultsOfTables } from './decide/verdict.ts';
+import { restoredTableSettings, type SavedDefinitions } from './definitions/restore-definitions.ts';
+import { rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
+import { reenablePartitionExpiryHints } from './definitions/tables-and-views.ts';
+import { type ExaminedTables, examineRestoredTables } from './examine-tables.ts';
+import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
+import { beginRestore, readRestoreJob, waitForRestore } from './starrocks/restore-job.ts';
+
+export const readRestoreRecord = async (connected: BackupAccess): Promise<RestoreRecord> =>
+  newestRestoreRecord(await connected.readRestores(), connected.cluster.identity.id ?? '');
+
+/** The backup that a restore reads, with its definitions and the other backups beside it. */
+interface RestoreSource {
+  readonly backup: Backup;
+  readonly saved: SavedDefinitions;
+  readonly catalog: BackupCatalog;
+}
+
+/** Restores the data of one database after another, and keeps the record of these restores. */
+export class DataRestorer {
+  readonly #run: BackupOrRestoreRun;
+  readonly #source: RestoreSource;
+  readonly #jobs: BackupOrRestoreJobContext;
+  /** The entries of the databases whose tables have come back. */
+  readonly #restored: RecordedRestore[] = [];
+  #mayWorkNextTime = false;
+
+  constructor(run: BackupOrRestoreRun, source: RestoreSource, jobs: BackupOrRestoreJobContext) {
+    this.#run = run;
+    this.#source = source;
+    this.#jobs = jobs;
+  }
+
+  /** Runs the step, and gives each of its tables a result. @returns whether StarRocks has brought the tables back */
+  restore({ plan, resumes }: RestoreStep): Promise<boolean> {
+    const items = plan.tables.map(({ to }) => ({ item: 'table', name: `${plan.to}.${to}` }) as const);
+    return this.#run.step(items, async () => {
+      try {
+        const entry = resumes ?? (await this.#begin(plan));
+        return await this.#compare(plan, entry, await this.#awaitJob(plan, resumes));
+      } catch (error) {
+        this.#mayWorkNextTime ||= error instanceof DeployError && error.problem.code === 'E_RESTORE';
+        if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
+        const { backup, catalog } = this.#source;
+        await markBackupDamaged(this.#run, backup.name, `StarRocks missed a file of ${plan.from} in a restore`);
+        throw new DeployError({ ...error.problem, hint: lostDataHint(catalog, backup, restoredPartName(plan)) });
+      }
+    });
+  }
+
+  /** Records that the run has come to its end. After a failed step, the next run goes on with the same backup. */
+  async finish(): Promise<void> {
+    if (this.#mayWorkNextTime || this.#restored.length === 0) return;
+    const entries = this.#restored.map(({ digests, ...one }) => {
+      const todo = one.todo.filter(work => work !== 'definitions');
+      // Only a later comparison or a swap needs the digests.
+      return { ...one, todo, ...(digests && (todo.length > 0 || one.isCopy) && { digests }) };
+    });
+    await this.#recordProgress(entries);
+  }
+
+  async #begin(plan: RestorePlan): Promise<RecordedRestore> {
+    const { backup, saved } = this.#source;
+    const { cluster } = this.#run.connected;
+    // One RESTORE gives all tables the same number of replicas. Tables that had fewer are reduced afterwards.
+    const most = Math.max(0, ...new Set(restoredTableSettings(saved, plan).map(one => one.replicas)));
+    const replicas = Math.min(most, cluster.backends) || cluster.replicas;
+    let entry: RecordedRestore = {
+      what: restoredPartName(plan),
+      into: plan.to,
+      backup: backup.name,
+      started: new Date().toISOString(),
+      isCopy: restoresUnderDifferentName(plan),
+      earlierJob: '',
+      todo: ['rows', 'definitions'],
+    };
+    await beginRestore(plan, { ...this.#jobs, replicas }, earlierJob => {
+      entry = { ...entry, earlierJob };
+      return this.#write([entry]);
+    });
+    return entry;
+  }
+
+  async #awaitJob(plan: RestorePlan, resumes: RecordedRestore | null): Promise<RestoreEvidence> {
+    if (resumes?.digests !== undefined) return { kind: 'recorded', digests: resumes.digests };
+    const job = resumes && jobOfRecordedRestore(resumes, plan.snapshot, await readRestoreJob(this.#jobs.sql, plan.to));
+    if (job?.state === 'finished') return { kind: 'job', job };
+    await waitForRestore(plan, this.#jobs);
+    return { kind: 'watched' };
+  }
+
+  async #compare(plan: RestorePlan, entry: RecordedRestore, evidence: RestoreEvidence): Promise<string> {
+    const [run, { backup, catalog }] = [this.#run, this.#source];
+    const examined = await examineRestoredTables(run, backup, plan, evidence);
+    const { compared, digests, mayCompareLater } = examined;
+    const lost = plan.tables.find(({ to }) => compared.get(to)?.kind === 'lost');
+    if (lost !== undefined)
+      await markBackupDamaged(run, backup.name, `${plan.from}.${lost.from} came back without all its rows`);
+    const results = resultsOfTables(new Map([...compared].map(([table, one]) => [`${plan.to}.${table}`, one])), {
+      lost: lostDataHint(catalog, backup, `${plan.from}.${lost?.from}`),
+      notCompared: mayCompareLater ? 'Fix that, and run this again to compare it.' : '',
+    });
+    run.addResults([...results, ...this.#sideEffects(plan, examined)]);
+    const todo = entry.todo.filter(work => work !== 'rows' || mayCompareLater);
+    const done = { ...entry, ...(digests && { digests }), isVerified: results.every(isGoodResult) };
+    await this.#recordProgress([done]);
+    this.#restored.push({ ...done, todo });
+    return comparisonSummary([...compared.values()]);
+  }
+
+  /** Tells how the restored tables differ on purpose: in their expiry, and in the offsets of their routine loads. */
+  #sideEffects(plan: RestorePlan, { suspended, notSuspended }: ExaminedTables): ItemResult[] {
+    const [{ notes }, { backup, saved }] = [this.#run, this.#source];
+    // An earlier run may have switched the expiry off already. Then only the backup has the original values.
+    const before = new Map(restoredTableSettings(saved, plan).map(({ table, expiry }) => [table, expiry]));
+    for (const [table, expiry] of suspended)
+      notes.push(...reenablePartitionExpiryHints({ database: plan.to, table }, { ...before.get(table), ...expiry }));
+    // These times can be far apart, because a backup that was resumed a day later may have taken a new snapshot.
+    const [read, copied] = [backupStartTime(backup), plan.as_of].map(utcMinuteText);
+    if (!restoresUnderDifferentName(plan) && saved.definitions.loads.some(({ database }) => database === plan.from))
+      notes.push(`The offsets of the routine loads of ${plan.from} are as of ${read}, and its rows as of ${copied}.`);
+    const name = `the expiry of partitions in ${plan.to}`;
+    return notSuspended.map(one => ({
+      item: 'definition',
+      name,
+      kind: 'differs',
+      message: rejectedSqlChangeMessage(one),
+    }));
+  }
+
+  async #recordProgress(entries: readonly RecordedRestore[]): Promise<void> {
+    const note = 'The machines have no record of how this restore has ended, so the same command would go on with it.';
+    await this.#run.attempt(note, () => this.#jobs.underLock(() => this.#write(entries)));
+  }
+
+  /** Changes the record. The run must hold the lock. */
+  async #write(entries: readonly RecordedRestore[]): Promise<void> {
+    const { connected } = this.#run;
+    await connected.writeRestores(JSON.stringify(recordWithRestores(await readRestoreRecord(connected), entries)));
+  }
+}

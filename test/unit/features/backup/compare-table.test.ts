@@ -1,0 +1,88 @@
+import { describe, expect, it } from 'vitest';
+import {
+  compareTable,
+  isAsRestored,
+  type LiveTable,
+  type RowCounts,
+  type SavedTable,
+  tableDigest,
+} from '#deploy/features/backup/decide/compare-table.ts';
+
+const partitionsOf = (versions: Readonly<Record<string, number>>, written = '2026-12-24 01:00:00') =>
+  new Map(Object.entries(versions).map(([name, version]) => [name, { version, ids: name, written }]));
+
+const VERSIONS = { p1: 5, p2: 2, p3: 9 };
+const COUNTS = { p1: [5, 100], p2: [2, 7], p3: [9, 1] } as const;
+const saved: SavedTable = {
+  name: 't',
+  partitions: partitionsOf(VERSIONS),
+  counts: COUNTS,
+  schema: ['a', 3],
+  doubt: null,
+};
+const live: LiveTable = { name: 't', id: 20, partitions: partitionsOf(VERSIONS), schema: ['a', 3] };
+
+const compare = (now: Partial<LiveTable>, counts: RowCounts[string] = COUNTS, before: Partial<SavedTable> = {}) =>
+  compareTable({ ...saved, ...before }, { ...live, ...now }, { counts, failure: undefined });
+
+describe('a restored table', () => {
+  it('is verified if each partition has the version and the rows of the backup', () => {
+    expect(compare({})).toEqual({ kind: 'verified', why: '', equal: 3, rows: 108 });
+  });
+
+  it('is lost if a partition has fewer rows', () => {
+    expect(compare({}, { ...COUNTS, p1: [5, 97] })).toMatchObject({
+      kind: 'lost',
+      why: 'partition p1 has 97 of 100 rows',
+    });
+  });
+
+  it('has failed if a partition is gone, which does not blame the backup', () => {
+    const partitions = partitionsOf({ p1: 5, p2: 2 });
+    expect(compare({ partitions })).toMatchObject({ kind: 'failed', why: 'partition p3 is missing' });
+  });
+
+  it('is uncounted if a partition changed during the backup', () => {
+    const counts = { p1: [4, 90], p2: COUNTS.p2 } as const;
+    expect(compare({}, COUNTS, { counts })).toMatchObject({ kind: 'uncounted', equal: 1, rows: 7 });
+  });
+
+  it('is not compared if a count of the backup could not be taken again', () => {
+    const counted = { counts: { p1: COUNTS.p1 }, failure: 'counting failed' };
+    expect(compareTable(saved, live, counted)).toMatchObject({ kind: 'not-compared', why: 'counting failed' });
+  });
+
+  it.each([
+    ['a partition has another version', { partitions: partitionsOf({ ...VERSIONS, p1: 6 }) }],
+    ['it has a further partition with rows', { partitions: partitionsOf({ ...VERSIONS, p4: 2 }) }],
+    ['it has other columns', { schema: ['b', 3] as const }],
+  ])('is not compared if %s', (_, now) => expect(compare(now).kind).toBe('not-compared'));
+
+  it('may have a further partition without rows', () => {
+    expect(compare({ partitions: partitionsOf({ ...VERSIONS, tomorrow: 1 }) }).kind).toBe('verified');
+  });
+
+  it('without partitions is found under its new name', () => {
+    const before = { partitions: partitionsOf({ t: 5 }), counts: { t: [5, 4] as const } };
+    const now = { name: 't_restored', partitions: partitionsOf({ t_restored: 5 }) };
+    expect(compare(now, { t_restored: [5, 3] }, before).why).toBe('partition t has 3 of 4 rows');
+  });
+});
+
+describe('after a killed run, a table counts as the restored one', () => {
+  const job = { id: 10, snapshot: 's', state: 'finished', finished: '2026-12-24 02:00:00' } as const;
+  const byJob = (now: Partial<LiveTable>) => isAsRestored({ ...live, ...now }, saved, { kind: 'job', job });
+  const byRecord = (now: Partial<LiveTable>) =>
+    isAsRestored({ ...live, ...now }, saved, { kind: 'recorded', digests: { t: tableDigest(live) } });
+
+  it('if nothing has happened to it', () => expect([byJob({}), byRecord({})]).toEqual([true, true]));
+
+  it.each([
+    ['it is an older table of that name', { id: 5 }],
+    ['a column was dropped and added again', { schema: ['a', 5] as const }],
+    [
+      'it was emptied and filled to the same version',
+      { partitions: new Map(live.partitions).set('p2', { version: 2, ids: 'new', written: '2026-12-24 03:00:00' }) },
+    ],
+  ])('not if %s', (_, now) => expect([byJob(now), byRecord(now)]).toEqual([false, false]));
+});
