@@ -51,7 +51,7 @@ export async function executeSqlChangesWithRetry(
 export const isSqlRefusal = (error: unknown): error is SqlFailure =>
   error instanceof SqlFailure && !isTransientFault(error.fault);
 
-const sqlRefusalReason = ({ message }: SqlFailure): string =>
+export const sqlRefusalReason = ({ message }: SqlFailure): string =>
   bareStarRocksErrorText(message).replace(/^Getting analyzing error.*?Detail message: /s, '');
 
 export const rejectedSqlChangeMessage = ({ what, why }: RejectedSqlChange): string =>
