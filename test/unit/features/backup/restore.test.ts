@@ -143,6 +143,26 @@ describe('a restore', () => {
     expect([(await restore('sales.orders')).outcome, restores().length]).toEqual(['changed', 1]);
   });
 
+  it('brings the data back if the bucket has lost the definitions, and says so', async () => {
+    await backUp();
+    await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/definitions.json`);
+    catalog.lose();
+    const { outcome, dangers } = await restore('all');
+    expect([outcome, starrocks.databases]).toEqual(['differs', starrocks.kept]);
+    expect(dangers).toContainEqual(expect.stringContaining('The backup has no users, grants, views or settings'));
+  });
+
+  it('says when the offsets of routine loads were read, and when the rows were copied', async () => {
+    const behind = fe.answer;
+    const load = { Name: 'from_kafka', TableName: 'people', State: 'PAUSED', Progress: '{"0":"499"}' };
+    fe.answer = sql => (sql === 'SHOW ROUTINE LOAD FROM `hr`' ? [load] : behind(sql));
+    await backUp();
+    catalog.lose();
+    expect((await restore('hr')).dangers).toContainEqual(
+      expect.stringMatching(/^The offsets of the routine loads of hr are as of .* UTC, and its rows as of .* UTC\.$/),
+    );
+  });
+
   it('names the tables that the backup lacks, before anybody agrees', async () => {
     starrocks.refuse = sql =>
       /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql) ? 'Table: items can not support backup' : undefined;

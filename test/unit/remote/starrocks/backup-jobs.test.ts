@@ -28,6 +28,11 @@ it('counts backups and restores that have not ended, in any way', async () => {
   expect(await running({ 'SHOW BACKUP': jobs('CANCELLED'), 'SHOW RESTORE': [] })).toEqual({});
 });
 
+it('does not take a refused list of restores for an empty one', async () => {
+  const answers = { 'SHOW BACKUP': jobs('FINISHED'), "SHOW PROC '/tasks'": tasks({ DOWNLOAD: 2 }) };
+  expect(await running(answers)).toEqual({ restore: 1 });
+});
+
 it('looks for their tasks if the user may not see the jobs', async () => {
   expect(await running({ "SHOW PROC '/tasks'": tasks({ CREATE: 3, Total: 3 }) })).toEqual({});
   expect(await running({ "SHOW PROC '/tasks'": tasks({ UPLOAD: 9 }) })).toEqual({ backup: 1 });

@@ -1,4 +1,4 @@
-import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { DeployError } from '../../base/error.ts';
 import type { FeQueryOptions, MachineRoute } from './cluster-state.ts';
 import { FeChoice } from './fe-choice.ts';
 import { isPasswordError } from './login.ts';
@@ -59,14 +59,6 @@ export class ClusterSql {
    */
   once(statement: string): Promise<SqlRow[]> {
     return this.#session.once(sql => sql.query(statement));
-  }
-
-  /**
-   * Sends a query without a retry, because it may simply be too slow for the timeout.
-   * @returns null if it fails
-   */
-  ask(statement: string): Promise<SqlRow[] | null> {
-    return nullOnDeployError(this.once(statement));
   }
 
   /** Closes the connection. The next statement logs in again. */

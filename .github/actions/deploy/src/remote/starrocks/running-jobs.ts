@@ -72,16 +72,16 @@ export async function countRunningBackups(sql: SqlConnection): Promise<ReadonlyM
   const backups = await lastJobs(sql, 'SHOW BACKUP');
   const restores = await lastJobs(sql, 'SHOW RESTORE');
   const running = new Map([
-    ['backup', backups.filter(isJobRunning).length],
-    ['restore', restores.filter(isJobRunning).length],
+    ['backup', backups?.filter(isJobRunning).length ?? 0],
+    ['restore', restores?.filter(isJobRunning).length ?? 0],
   ]);
-  // Fall back to the BEs' task counts: a user without REPOSITORY on SYSTEM or EXPORT on a table sees tasks, but no
-  // jobs.
-  if (backups.length === 0 && running.get('restore') === 0) {
+  // Fall back to the BEs' task counts if a list could not be read. A user without REPOSITORY on SYSTEM or EXPORT on a
+  // table also sees tasks, but no jobs.
+  if (backups === null || restores === null || (backups.length === 0 && running.get('restore') === 0)) {
     const tasks = await sql.query("SHOW PROC '/tasks'");
     for (const { TaskType: type = '', TotalNum: count } of tasks) {
       const kind = JOB_KIND_BY_TASK[type];
-      if (kind !== undefined && Number(count) > 0) running.set(kind, 1);
+      if (kind !== undefined && Number(count) > 0) running.set(kind, running.get(kind) || 1);
     }
   }
   return new Map([...running].filter(([, count]) => count > 0));
@@ -90,12 +90,12 @@ export async function countRunningBackups(sql: SqlConnection): Promise<ReadonlyM
 /** Whether a row of SHOW BACKUP or SHOW RESTORE describes a job that has not ended. */
 export const isJobRunning = (job: SqlRow): boolean => job['State'] !== 'FINISHED' && job['State'] !== 'CANCELLED';
 
-/** Returns the last job of each database; none if the statement fails. */
-async function lastJobs(sql: SqlConnection, statement: string): Promise<readonly SqlRow[]> {
+/** Returns the last job of each database; null if the statement fails. */
+async function lastJobs(sql: SqlConnection, statement: string): Promise<readonly SqlRow[] | null> {
   try {
     return await sql.query(statement);
   } catch (error) {
-    if (error instanceof SqlFailure) return [];
+    if (error instanceof SqlFailure) return null;
     throw error;
   }
 }
