@@ -131,7 +131,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
 describeInLab('an update of the program', () => {
   independentTests();
 
-  describe.skipIf(!hasRelease('0.1.0')).each(['0.1.0', '0.2.0', '0.3.0'] as const)('from %s', release => {
+  describe.skipIf(!hasRelease('0.1.0')).each(['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const)('from %s', release => {
     let lab: Lab;
 
     beforeAll(async () => {

@@ -391,7 +391,7 @@ runs:
       means: "The run now has to change a machine that it has not locked."
       do: "Deploy again."
     E_RESTORE:
-      means: "The backup was not found, or something did not come back as it was."
+      means: "The backup was not found, two are possible, a name is taken, or something did not come back."
       do: "Follow the hint. `npm run restore` shows the backups. See [restore](restore.md)."
     E_ROWS_LOST:
       means: "A backup is damaged, a restore lacks rows, or `--check-writes` misses an acknowledged row."

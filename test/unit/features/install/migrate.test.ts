@@ -62,61 +62,66 @@ const OWN: Readonly<Record<string, string>> = {
   'compiler/rules/ours.txt': 'a note\n',
 };
 
-describe.each(['0.1.0', '0.2.0', '0.3.0'] as const)('migrate of a repository from the template of %s', version => {
-  it.skipIf(!hasRelease(version))('keeps everything that its owner has written or changed', () => {
-    const repository = new Repository(version, into => unpackRelease(version, into));
-    const { scripts } = JSON.parse(repository.read('package.json'));
-    for (const [path, text] of Object.entries(OWN)) repository.write(path, text);
-    const changed = ['.npmrc', 'compiler/rules/names.ts', '.github/actions/deploy/action.yml', '.gitattributes'];
-    const texts = changed.map(path => `${existsSync(join(repository.at, path)) ? repository.read(path) : ''}# ours\n`);
-    for (const [at, path] of changed.entries()) repository.write(path, texts[at] ?? '');
-    repository.write('README.md', `${repository.read('README.md')}\n## Our on-call rota\n\nann\n`);
-    repository.git('rm', '-q', '.github/workflows/drift.yml');
-    repository.run(
-      'npm',
-      'pkg',
-      'set',
-      'scripts.typecheck=tsc -p x',
-      `scripts.compile=${scripts.compile} && ./ours.sh`,
-    );
-    // As git or an editor on Windows leaves a file that nobody has changed.
-    repository.write('compiler/read.ts', repository.read('compiler/read.ts').replaceAll('\n', '\r\n'));
-    repository.commit('Ours');
+describe.each(['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const)(
+  'migrate of a repository from the template of %s',
+  version => {
+    it.skipIf(!hasRelease(version))('keeps everything that its owner has written or changed', () => {
+      const repository = new Repository(version, into => unpackRelease(version, into));
+      const { scripts } = JSON.parse(repository.read('package.json'));
+      for (const [path, text] of Object.entries(OWN)) repository.write(path, text);
+      const changed = ['.npmrc', 'compiler/rules/names.ts', '.github/actions/deploy/action.yml', '.gitattributes'];
+      const texts = changed.map(
+        path => `${existsSync(join(repository.at, path)) ? repository.read(path) : ''}# ours\n`,
+      );
+      for (const [at, path] of changed.entries()) repository.write(path, texts[at] ?? '');
+      repository.write('README.md', `${repository.read('README.md')}\n## Our on-call rota\n\nann\n`);
+      repository.git('rm', '-q', '.github/workflows/drift.yml');
+      repository.run(
+        'npm',
+        'pkg',
+        'set',
+        'scripts.typecheck=tsc -p x',
+        `scripts.compile=${scripts.compile} && ./ours.sh`,
+      );
+      // As git or an editor on Windows leaves a file that nobody has changed.
+      repository.write('compiler/read.ts', repository.read('compiler/read.ts').replaceAll('\n', '\r\n'));
+      repository.commit('Ours');
 
-    const { status, stdout, stderr } = repository.program('migrate');
-    expect(status, stdout + stderr).toBe(0);
-    repository.git('add', '-A');
+      const { status, stdout, stderr } = repository.program('migrate');
+      expect(status, stdout + stderr).toBe(0);
+      repository.git('add', '-A');
 
-    for (const [path, text] of Object.entries(OWN)) expect(repository.read(path), path).toBe(text);
-    const places = changed.map(path => (path.endsWith('action.yml') ? `${path}.orig` : path));
-    expect(places.map(path => repository.read(path))).toEqual(texts);
-    expect(repository.read('README.md')).toMatch(
-      /^# The StarRocks cluster analytics\n.*\n## Our on-call rota\n\nann\n$/s,
-    );
-    expect(repository.read('README.md')).not.toContain('npm ci');
-    expect(repository.files()).not.toContain('.github/workflows/drift.yml');
-    const manifest = JSON.parse(repository.read('package.json'));
-    expect(manifest.scripts).toMatchObject({
-      typecheck: 'tsc -p x',
-      compile: 'node .github/actions/deploy/dist/index.cjs compile && ./ours.sh',
+      for (const [path, text] of Object.entries(OWN)) expect(repository.read(path), path).toBe(text);
+      const places = changed.map(path => (path.endsWith('action.yml') ? `${path}.orig` : path));
+      expect(places.map(path => repository.read(path))).toEqual(texts);
+      expect(repository.read('README.md')).toMatch(
+        /^# The StarRocks cluster analytics\n.*\n## Our on-call rota\n\nann\n$/s,
+      );
+      expect(repository.read('README.md')).not.toContain('npm ci');
+      expect(repository.files()).not.toContain('.github/workflows/drift.yml');
+      const manifest = JSON.parse(repository.read('package.json'));
+      expect(manifest.scripts).toMatchObject({
+        typecheck: 'tsc -p x',
+        compile: 'node .github/actions/deploy/dist/index.cjs compile && ./ours.sh',
+      });
+      // A script needs the one, and a file the other.
+      expect(Object.keys({ ...manifest.dependencies, ...manifest.devDependencies }).sort()).toEqual([
+        'typescript',
+        'yaml',
+      ]);
+      expect(stdout).toContain('.github/workflows/ci.yml: npm run check');
+
+      const sources = repository
+        .files()
+        .filter(path => /^(compiler|test|\.ci|\.github\/actions\/deploy\/src)\//.test(path));
+      expect(sources.sort()).toEqual(
+        [...Object.keys(OWN), ...changed].filter(path => /^(compiler|test)\//.test(path)).sort(),
+      );
+      const installed = repository.run('npm', 'ci', '--dry-run', '--offline');
+      expect(installed.status, installed.stderr).toBe(0);
     });
-    // A script needs the one, and a file the other.
-    expect(Object.keys({ ...manifest.dependencies, ...manifest.devDependencies }).sort()).toEqual([
-      'typescript',
-      'yaml',
-    ]);
-    expect(stdout).toContain('.github/workflows/ci.yml: npm run check');
-
-    const sources = repository
-      .files()
-      .filter(path => /^(compiler|test|\.ci|\.github\/actions\/deploy\/src)\//.test(path));
-    expect(sources.sort()).toEqual(
-      [...Object.keys(OWN), ...changed].filter(path => /^(compiler|test)\//.test(path)).sort(),
-    );
-    const installed = repository.run('npm', 'ci', '--dry-run', '--offline');
-    expect(installed.status, installed.stderr).toBe(0);
-  });
-});
+  },
+);
 
 describe('migrate of a repository from the template as it is today', () => {
   let repository: Repository;

@@ -1,6 +1,7 @@
 /** The pages of the user manual. They are installed in a user's repository at the same paths as in this project. */
 import action from '../../../docs/action.md';
 import backup from '../../../docs/backup.md';
+import backupBucket from '../../../docs/backup-bucket.md';
 import backupContents from '../../../docs/backup-contents.md';
 import beRestarts from '../../../docs/be-restarts.md';
 import clients from '../../../docs/clients.md';
@@ -49,6 +50,7 @@ export const MANUAL_FOLDER = '.github/actions/deploy/docs';
 
 const PAGES: Readonly<Record<string, string>> = {
   'action.md': action,
+  'backup-bucket.md': backupBucket,
   'backup-contents.md': backupContents,
   'backup.md': backup,
   'be-restarts.md': beRestarts,
