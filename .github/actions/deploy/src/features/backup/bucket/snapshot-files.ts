@@ -108,7 +108,7 @@ const objectsIn = (text: string): StoredObject[] =>
       return { name, size: Number(size), etag };
     });
 
-const [DATA, HEADER, COLUMN_GROUPS] = [1, 2, 4];
+const [DATA, HEADER, COLUMN_GROUPS, PRIMARY_KEY_HEADER, CHANGED] = [1, 2, 4, 8, 16];
 /**
  * The kinds of a tablet's files, as bits. A BE writes a .dcgs_snapshot with each .hdr (snapshot_manager.cpp), and
  * restores a tablet without it in silence, with NULL in its generated columns.
@@ -117,26 +117,37 @@ const TABLET_FILES: ReadonlyMap<string | undefined, number> = new Map([
   ['dat', DATA],
   ['hdr', HEADER],
   ['dcgs_snapshot', COLUMN_GROUPS],
+  ['meta', PRIMARY_KEY_HEADER],
 ]);
+
+/** Stands for the files of the whole snapshot. */
+const NO_TABLET = -1;
 
 /**
  * Writes a list of a snapshot's files into the backup's folder, so that later checks can detect lost files. To detect
- * files that are already missing now, it also compares the list with the snapshot's tablets and row counts.
+ * files that are already missing or changed, it also compares the list with the snapshot's tablets and row counts.
  */
 export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowCounts): Promise<SnapshotFileList> {
   /** By tablet id, the `TABLET_FILES` that the tablet has. */
   const tablets = new Map<number, number>();
   const has = (tablet: number, file: number): boolean => ((tablets.get(tablet) ?? 0) & file) !== 0;
-  let hasMeta = false;
-  const list = await writeFileList(listed, ({ name }) => {
+  let [hasMeta, keepsDigests] = [false, false];
+  const list = await writeFileList(listed, ({ name, etag }) => {
     hasMeta ||= name.startsWith('__meta.');
-    const id = Number(/\/__(\d+)\/[^/]+$/.exec(name)?.[1]);
-    tablets.set(id, (tablets.get(id) ?? 0) | (TABLET_FILES.get(/\.(\w+)\.\w+$/.exec(name)?.[1]) ?? 0));
+    // StarRocks ends each name with the content's MD5. That is the ETag too, unless the bucket encrypts, or the upload
+    // had several parts.
+    const isAsWritten = name.endsWith(`.${etag}`);
+    keepsDigests ||= isAsWritten;
+    const changed = !isAsWritten && /^[\da-f]{32}$/.test(etag) && /\.[\da-f]{32}$/.test(name) ? CHANGED : 0;
+    const id = Number(/\/__(\d+)\/[^/]+$/.exec(name)?.[1] ?? NO_TABLET);
+    tablets.set(id, (tablets.get(id) ?? 0) | changed | (TABLET_FILES.get(/[./](\w+)\.\w+$/.exec(name)?.[1]) ?? 0));
   });
+  const isChanged = (tablet: number): boolean => keepsDigests && has(tablet, CHANGED);
   const info = await readSnapshotInfo(listed.bucket, listed.snapshot);
   const gaps = new LossCounter();
   if (info === null) gaps.add({ table: null, count: 1, first: '__info is missing or cannot be read' });
   if (!hasMeta) gaps.add({ table: null, count: 1, first: '__meta is missing' });
+  if (isChanged(NO_TABLET)) gaps.add({ table: null, count: 1, first: '__info or __meta has changed' });
   const versions = info && snapshotPartitionVersions(info);
   const folders: [string, string][] = [];
   for (const [table, { id, partitions }] of Object.entries(info?.backup_objects ?? {})) {
@@ -146,11 +157,15 @@ export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowC
       const ids = parts.flatMap(one => Object.values(one.indexes)).flatMap(one => Object.keys(one.tablets).map(Number));
       const lost = ids.filter(tablet => !tablets.has(tablet));
       const halved = ids.filter(tablet => has(tablet, HEADER) !== has(tablet, COLUMN_GROUPS));
+      const broken = ids.filter(tablet => isChanged(tablet) || !has(tablet, HEADER | PRIMARY_KEY_HEADER));
       const [version, rows = 0] = counts[table]?.[name] ?? [];
       if (lost.length > 0) gaps.add({ table, count: lost.length, first: `the tablet ${lost[0]} is missing` });
       else if (halved[0] !== undefined) {
         const first = `${halved[0]}.${has(halved[0], HEADER) ? 'dcgs_snapshot' : 'hdr'} is missing`;
         gaps.add({ table, count: halved.length, first });
+      } else if (broken[0] !== undefined) {
+        const first = `the tablet ${broken[0]} has ${isChanged(broken[0]) ? 'a changed file' : 'no header'}`;
+        gaps.add({ table, count: broken.length, first });
       } else if (
         rows > 0 &&
         version === versions?.get(table)?.get(name)?.version &&
