@@ -104,6 +104,12 @@ interface NeededTables {
   readonly tables: readonly { readonly from: string }[];
 }
 
+function findFaultsOfPlan(run: BackupOrRestoreRun, backup: Backup, plan: readonly NeededTables[]): Promise<Faults> {
+  const tablesOf = ({ from, tables }: NeededTables): string[] | null =>
+    tables.length === backup.databases[from]?.tables.length ? null : tables.map(table => table.from);
+  return findFaults(run, backup, new Map(plan.map(one => [one.from, tablesOf(one)])));
+}
+
 /**
  * Checks that the bucket has every file that a restore needs: StarRocks waits for ever for some missing files, and
  * silently skips others. Damage elsewhere in the backup is reported, but does not stop the restore.
@@ -116,9 +122,7 @@ export async function checkBackupFilesBeforeRestore(
   plan: readonly NeededTables[],
 ): Promise<Backup> {
   const { name, damaged } = backup;
-  const tablesOf = ({ from, tables }: NeededTables): string[] | null =>
-    tables.length === backup.databases[from]?.tables.length ? null : tables.map(table => table.from);
-  const faults = await findFaults(run, backup, new Map(plan.map(one => [one.from, tablesOf(one)])));
+  const faults = await findFaultsOfPlan(run, backup, plan);
   const why = faultsText(faults);
   if (why !== null && (damaged === undefined || damaged.by === 'manifest'))
     await writeDamageMark(run, name, { why, by: 'check' });
@@ -136,6 +140,21 @@ export async function checkBackupFilesBeforeRestore(
   const message = `The backup ${name} is damaged: ${why}. ${LIFECYCLE_HINT}`;
   run.addResults([{ item: 'backup', name, kind: 'damaged', message }]);
   return { ...backup, damaged: { why, by: 'check' } };
+}
+
+/**
+ * Checks the files of a restore again after its job. StarRocks may have skipped one that was lost since the first check.
+ * @returns a clause that says what is lost; null if nothing is
+ */
+export async function checkBackupFilesAfterRestore(
+  run: BackupOrRestoreRun,
+  backup: Backup,
+  plan: NeededTables,
+): Promise<string | null> {
+  const { data } = await findFaultsOfPlan(run, backup, [plan]);
+  const why = faultsText({ data, others: [] });
+  if (why !== null && backup.damaged?.by !== 'restore') await writeDamageMark(run, backup.name, { why, by: 'check' });
+  return why;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { SqlFailure } from '../../remote/starrocks/sql-failure.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './bucket/snapshot-info.ts';
+import { checkBackupFilesAfterRestore } from './check-backups.ts';
 import {
   compareTable,
   isAsRestored,
@@ -65,10 +66,12 @@ export async function examineRestoredTables(
   const expiry = await suspendExpiry(sql, plan.to, [...intact.keys()]);
   const { counts, failures } = await countPartitionRows(sql, plan.to, [...intact.keys()]);
   const [counted, failed] = [new Map(Object.entries(counts)), new Map(Object.entries(failures))];
+  const loss = await checkBackupFilesAfterRestore(run, backup, plan);
+  const doubt = loss === null ? {} : { doubt: `the bucket has lost files during the restore (${loss})` };
   const compared = [...saved].map(([name, one]): [string, TableComparison] => {
     const table = intact.get(name);
     if (table === undefined) return [name, notCompared(live.has(name) ? CHANGED_SINCE : 'somebody has dropped it')];
-    return [name, compareTable(one, table, { counts: counted.get(name) ?? {}, failure: failed.get(name) })];
+    return [name, compareTable({ ...one, ...doubt }, table, { counts: counted.get(name) ?? {}, failure: failed.get(name) })];
   });
   const digests = Object.fromEntries([...intact].map(([name, table]) => [name, tableDigest(table)]));
   return { compared: new Map(compared), digests, mayCompareLater: failed.size > 0, ...expiry };
