@@ -18,7 +18,7 @@ import type { Backup } from './decide/manifest.ts';
 import { isGoodResult, messagesOfResults, problemsOfResults, provesBackup, resultsOfTables } from './decide/verdict.ts';
 import { examineRestoredTables } from './examine-tables.ts';
 import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
-import { readPartitions } from './starrocks/partitions.ts';
+import { readPartitions, readTableSchemas } from './starrocks/partitions.ts';
 import { beginRestore, waitForRestore } from './starrocks/restore-job.ts';
 import {
   chooseSamplePartitions,
@@ -160,6 +160,9 @@ async function compareValues(
       // The values of the original count only if nobody has written to it since the backup.
       const now = (await readPartitions(sql, database)).get(table)?.get(partition ?? table);
       const counted = counts[table]?.[partition ?? table];
+      // A column that was dropped and added again has lost its values, and the partitions keep their versions.
+      const schemaIn = async (name: string) => (await readTableSchemas(sql, name, [table]))[table]?.join();
+      if (isSame === false && (await schemaIn(database)) !== (await schemaIn(to))) continue;
       if (isSame !== null && counted !== undefined && isRowCountStillValid(now, counted))
         found.set(`${database}.${table}`, isSame);
     } catch (error) {
