@@ -75,7 +75,7 @@ export function decideRestore(intent: RestoreIntent, world: RestoreWorld): Resto
     steps: [...resumed, ...fresh],
     restoresDefinitions: resumed.length === 0 || fresh.length > 0 || resumed.some(owesDefinitions),
     results: [...damageResults(backup), ...leftOutResults(intent, backup, world)],
-    notes: [...foreignBackupNotes(backup, world), ...olderTableNotes(scope, backup, world)],
+    notes: [...foreignBackupNotes(scope, backup, world), ...olderTableNotes(scope, backup, world)],
   };
 }
 
@@ -96,8 +96,10 @@ function backupToRestore({ scope, from, databases }: RestoreIntent, world: Resto
     covers: one => coversAll(one) || (hasData(one) && !world.backups.some(isSameClusterAnd(one, coversAll))),
     has: one => planRestoreToOriginalNames(scope, one).length > 0,
     supersedes: (own, other) =>
-      planRestoreToOriginalNames(scope, other).every(({ from: database }) =>
-        world.restores.some(one => one.what === database && hasMovedIn(one, other, own, world)),
+      planRestoreToOriginalNames(scope, other).every(
+        ({ from: database }) =>
+          backupHolds(own, database) &&
+          world.restores.some(one => one.what === database && hasMovedIn(one, other, own, world)),
       ),
   });
 }
@@ -167,10 +169,16 @@ function leftOutResults({ scope, databases }: RestoreIntent, backup: Backup, wor
 
 const isInScope = (scope: RestoreScope, what: string): boolean => scopeHasDatabase(scope, what.split('.')[0] ?? '');
 
-const foreignBackupNotes = ({ name, foreign }: Backup, { source }: RestoreWorld): string[] =>
-  foreign === true && source === undefined
-    ? [`Another cluster of this name, or an earlier one on these machines, has made the backup ${name}.`]
-    : [];
+function foreignBackupNotes(scope: RestoreScope, { name, foreign }: Backup, world: RestoreWorld): string[] {
+  const another = 'Another cluster of this name, or an earlier one on these machines, has made the backup';
+  if (world.source !== undefined) return [];
+  if (foreign === true) return [`${another} ${name}.`];
+  // The tables that came from a lost cluster may have been dropped since, and others created under their names.
+  const earlier = world.backups.find(
+    one => one.foreign === true && one.name < name && planRestoreToOriginalNames(scope, one).length > 0,
+  );
+  return earlier === undefined ? [] : [`${another} ${earlier.name}. \`--from\` takes that one.`];
+}
 
 /** Names the tables that only older backups have. Somebody may have dropped them by mistake before this backup. */
 function olderTableNotes(scope: RestoreScope, backup: Backup, world: RestoreWorld): string[] {
