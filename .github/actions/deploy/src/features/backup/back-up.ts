@@ -263,6 +263,8 @@ async function proveNewBackup(
 async function isOutdated(run: BackupOrRestoreRun, earlier: UnfinishedBackup, copies: Copies): Promise<boolean> {
   const { sql } = run.connected;
   if (run.started.getTime() - backupStartTime(earlier).getTime() > FRESH_MS) return true;
+  // A backup of more databases may have overtaken it, and retention may then have deleted it at once.
+  if ((await run.backups()).some(({ name, foreign }) => foreign !== true && name > earlier.name)) return true;
   for (const database of await listUserDatabases(sql)) {
     const copy = copies.get(database.name);
     if (copy?.resumed !== true) continue;
