@@ -71,7 +71,10 @@ export async function examineRestoredTables(
   const compared = [...saved].map(([name, one]): [string, TableComparison] => {
     const table = intact.get(name);
     if (table === undefined) return [name, notCompared(live.has(name) ? CHANGED_SINCE : 'somebody has dropped it')];
-    return [name, compareTable({ ...one, ...doubt }, table, { counts: counted.get(name) ?? {}, failure: failed.get(name) })];
+    return [
+      name,
+      compareTable({ ...one, ...doubt }, table, { counts: counted.get(name) ?? {}, failure: failed.get(name) }),
+    ];
   });
   const digests = Object.fromEntries([...intact].map(([name, table]) => [name, tableDigest(table)]));
   return { compared: new Map(compared), digests, mayCompareLater: failed.size > 0, ...expiry };

@@ -59,7 +59,8 @@ export async function finalizeBackup(
   run.doing('writing the manifest');
   const counts = Object.fromEntries([...copies].map(([database, { rows }]) => [database, rows]));
   await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.rows}`, counts);
-  const objects = (await bucket.objects(`${name}/`)).filter(one => !WRITTEN_LATER.includes(one.name) && one.size > 0);
+  const written = await bucket.objectsAsWritten(`${name}/`);
+  const objects = written.filter(one => !WRITTEN_LATER.includes(one.name) && one.size > 0);
   const manifest: BackupManifest = {
     format: MANIFEST_FORMAT_VERSION,
     cluster: run.options.desired.cluster.cluster,

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { Semaphore } from '../../../base/async-limits.ts';
 import type { RowCounts } from '../decide/compare-table.ts';
 import {
@@ -45,6 +46,8 @@ export class BackupBucket {
   readonly #folder: string;
   /** The prefix that the folders of all snapshots share. */
   readonly #snapshots: string;
+  /** The size and the MD5 of each object that this run has written. */
+  readonly #written = new Map<string, Omit<StoredObject, 'name'>>();
 
   constructor(client: ObjectStore, cluster: string) {
     this.#client = client;
@@ -58,8 +61,12 @@ export class BackupBucket {
   }
 
   /** Writes an object. @param name its path in the cluster's folder, such as `20261224T010000Z/manifest.json` */
-  write(name: string, content: string | Buffer): Promise<void> {
-    return this.#client.write(`${this.#folder}${name}`, content);
+  async write(name: string, content: string | Buffer): Promise<void> {
+    await this.#client.write(`${this.#folder}${name}`, content);
+    this.#written.set(name, {
+      size: Buffer.byteLength(content),
+      etag: createHash('md5').update(content).digest('hex'),
+    });
   }
 
   writeJson(name: string, value: unknown): Promise<void> {
@@ -101,6 +108,18 @@ export class BackupBucket {
     const found: StoredObject[] = [];
     for await (const page of this.#client.objects(`${this.#folder}${folder}`)) found.push(...page);
     return found;
+  }
+
+  /** Like `objects`, but has those that this run has written as they were then, even if they are lost or changed. */
+  async objectsAsWritten(folder: string): Promise<StoredObject[]> {
+    const listed = new Map((await this.objects(folder)).map(one => [one.name, one]));
+    const written = [...this.#written].flatMap(([path, one]) =>
+      path.startsWith(folder) ? { name: path.slice(folder.length), ...one } : [],
+    );
+    // In a bucket that encrypts, no ETag is an MD5.
+    const keepsDigests = written.some(({ name, etag }) => listed.get(name)?.etag === etag);
+    for (const one of written) if (keepsDigests || listed.get(one.name)?.size !== one.size) listed.set(one.name, one);
+    return [...listed.values()];
   }
 
   /**
