@@ -1,0 +1,103 @@
+import { describe, expect, it } from 'vitest';
+import { checkSequences } from '../../../backup-model/check-sequences.ts';
+import { play } from '../../../backup-model/play.ts';
+import type { Step } from '../../../backup-model/steps.ts';
+import { SEED } from '../../../seed.ts';
+
+const BACKUP: Step = { kind: 'backup' };
+
+/** Plays steps that break no rule, and returns the exit codes of their runs. */
+async function exitCodes(...steps: Step[]): Promise<number[]> {
+  const { complaint, story } = await play({ keep: 1, steps });
+  expect(complaint, [complaint?.rule, complaint?.what, ...story].join('\n')).toBeNull();
+  return story.flatMap(line => /^ {2}exit (\d)$/.exec(line)?.[1] ?? []).map(Number);
+}
+
+describe('backups and restores, in sequences that nobody thought of', () => {
+  it('keep every rule, and meet every situation', { timeout: 120_000 }, async () => {
+    const { counts, failures } = await checkSequences({ seed: 1, runs: 300, mostFailures: 1 });
+    expect(failures, failures[0]).toEqual([]);
+    expect(Object.entries(counts).filter(([, count]) => count < 2)).toEqual([]);
+    expect(counts['a backup ends with 0']).toBeGreaterThan(300);
+    expect(counts['a table comes back with 0']).toBeGreaterThan(50);
+  });
+
+  it('keep every rule with the seed of this run', async () => {
+    const { failures } = await checkSequences({ seed: SEED, runs: 100, mostFailures: 1 });
+    expect(failures, failures[0]).toEqual([]);
+  });
+
+  it('end with 0 if nothing disturbs them', async () => {
+    const codes = await exitCodes(
+      BACKUP,
+      { kind: 'prove' },
+      { kind: 'update', table: 'shop.gen' },
+      { kind: 'restore', what: 'shop.gen' },
+      { kind: 'swap', what: 'shop.gen' },
+      { kind: 'drop-database', database: 'hr' },
+      { kind: 'restore', what: 'hr' },
+      { kind: 'found-anew' },
+      { kind: 'restore', what: 'all' },
+    );
+    expect(codes).toEqual([0, 0, 0, 0, 0, 0]);
+  });
+});
+
+describe('sequences that once broke a rule', () => {
+  const KILLED_IN_UPLOAD: Step[] = [
+    { kind: 'backup', trouble: { kind: 'killed', at: { changes: 8, later: 0 } } },
+    { kind: 'wait', seconds: 60 },
+  ];
+
+  it.each([
+    ['data', 'changes'],
+    ['meta', 'changes'],
+    ['header', 'vanishes'],
+    ['dcgs', 'vanishes'],
+  ] as const)('fail a backup whose %s file %s before the manifest', async (file, how) => {
+    // The second header is that of a table with a primary key.
+    const spoiling = { kind: 'spoil', how, file, at: 1, of: 'unfinished' } as const;
+    expect(await exitCodes(BACKUP, ...KILLED_IN_UPLOAD, spoiling, BACKUP)).toEqual([0, 1]);
+  });
+
+  it.each(['changes', 'vanishes'] as const)('fail a backup whose image %s before the manifest', async how => {
+    const act = { kind: 'spoil', how, file: 'image', at: 0, of: 'unfinished' } as const;
+    const trouble = { kind: 'meanwhile', at: { changes: 11, later: 0 }, act } as const;
+    expect(await exitCodes(BACKUP, { kind: 'backup', trouble })).toEqual([0, 1]);
+  });
+
+  it('do not vouch for a table whose file vanishes between the check and the download', async () => {
+    const act = { kind: 'spoil', how: 'vanishes', file: 'dcgs', at: 0, of: 'finished' } as const;
+    const trouble = { kind: 'meanwhile', at: { changes: 1, later: 0 }, act } as const;
+    const swap = { kind: 'swap', what: 'shop.gen' } as const;
+    expect(await exitCodes(BACKUP, { kind: 'restore', what: 'shop.gen', trouble }, swap)).toEqual([0, 2, 1]);
+  });
+
+  it('prove a backup after a column was dropped and added again', async () => {
+    const altered = ['shop.orders', 'shop.gen', 'hr.staff'].map(table => ({ kind: 'replace-column', table }) as const);
+    expect(await exitCodes(BACKUP, ...altered, { kind: 'prove' })).toEqual([0, 0]);
+  });
+
+  it.each([
+    ['scratch.notes', 'all', 1],
+    ['shop.gen', 'shop.gen', 0],
+  ])("name the lost cluster's backup when its tables came back and gave way to a new %s", async (table, what, code) => {
+    const codes = await exitCodes(
+      BACKUP,
+      { kind: 'found-anew' },
+      { kind: 'restore', what: 'all' },
+      { kind: 'drop-all-databases' },
+      { kind: 'create-table', table },
+      BACKUP,
+      { kind: 'drop-all-databases' },
+      { kind: 'restore', what },
+    );
+    expect(codes).toEqual([0, 0, 0, code]);
+  });
+
+  it('leave a backup when the one that they complete is overtaken already', async () => {
+    const ofShop = { kind: 'backup', databases: ['shop'] } as const;
+    const killed = { ...ofShop, trouble: { kind: 'killed', at: { changes: 6, later: 0 } } } as const;
+    expect(await exitCodes(killed, BACKUP, ofShop)).toEqual([0, 0]);
+  });
+});
