@@ -14,7 +14,6 @@ const UNRECORDED: Readonly<Record<string, string>> = {
   'CREATE STORAGE VOLUME IF NOT EXISTS … …': OBJECT_STORAGE,
   'CREATE STORAGE VOLUME … TYPE = … LOCATIONS = (…) COMMENT … PROPERTIES (…)': OBJECT_STORAGE,
   'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots': OBJECT_STORAGE,
-  'SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema.tasks': 'recorded only with one more column',
 };
 
 /** Texts that begin as a statement does, and are parts of messages. */

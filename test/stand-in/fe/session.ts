@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { now, ownZone, timeIn } from '../process/clock.ts';
 import { buildName } from '../process/release.ts';
-import { newOperation } from '../releases.ts';
+import { newOperation, zoneOfRows } from '../releases.ts';
 import { whoAmI } from './accounts.ts';
 import { alter } from './alter.ts';
 import { backupRows, dropSnapshot, snapshotRows, taskRows } from './backups.ts';
@@ -155,7 +155,7 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
     case 'showRestore':
       return restoreRows(
         fe.replication.state ?? emptyState,
-        { zone: session.time_zone, isLeader: fe.replication.isLeader },
+        { zone: zoneOfRows(fe.release, session.time_zone), isLeader: fe.replication.isLeader },
         statement.database,
       );
     case 'select':

@@ -278,6 +278,10 @@ describe('a restore that was killed after its RESTORE', () => {
     expect((await restore('sales.orders')).steps[0]?.title).toBe('restore sales.orders as sales.orders_restored');
   });
 
+  it('reads the times of partitions in the zone in which StarRocks 4.1 shows the end of a job', () => {
+    expect(fe.sessions).toContainEqual(expect.stringContaining("time_zone = '+08:00'"));
+  });
+
   it('beside a table is checked before the swap is offered', async () => {
     await killed('sales.orders');
     const report = await restore('sales.orders');

@@ -67,6 +67,8 @@ export class BackupConnections {
       password: options.password,
       query_port: fe_ports.query_port,
       timeoutMs: timeouts.query * 1000,
+      // A restore compares the times of partitions with those of SHOW RESTORE, which 4.1 prints in UTC+8 in any session.
+      session: { time_zone: "'+08:00'" },
       retry: gap,
       frontends: () => live.frontends(),
       leader: async () => {

@@ -70,7 +70,7 @@ export interface RestoreJob {
   readonly id: number;
   readonly snapshot: string;
   readonly state: 'running' | 'finished' | 'cancelled';
-  /** In the session's time zone, as `2026-12-24 09:00:00`. */
+  /** In UTC+8, as `2026-12-24 09:00:00`. */
   readonly finished: string;
 }
 
