@@ -9,7 +9,7 @@ import { BackupOrRestoreRun, type BackupRunTestOverrides, type RunConclusion } f
 import { findSnapshotInfoFile } from './bucket/snapshot-info.ts';
 import { BackupProgressRecord, deleteProgressRecord, unfinishedBackups } from './bucket/unfinished-backup.ts';
 import { snapshotCluster } from './cluster-snapshot.ts';
-import { type BackupDecision, decideBackup, type UnfinishedBackup } from './decide/decide-backup.ts';
+import { type BackupDecision, type BackupWorld, decideBackup, type UnfinishedBackup } from './decide/decide-backup.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,
@@ -83,10 +83,10 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
 async function observeAndDecide(run: BackupOrRestoreRun): Promise<BackupDecision> {
   const { sql, bucket, cluster } = run.connected;
   const clusterId = cluster.identity.id ?? '';
-  const databases = [];
+  const databases: BackupWorld['databases'][number][] = [];
   for (const one of await listUserDatabases(sql))
     databases.push({ ...one, hasData: (await readDataTableNames(sql, one)).length > 0 });
-  const unfinished = [];
+  const unfinished: BackupWorld['unfinished'][number][] = [];
   for (const record of await unfinishedBackups(bucket))
     unfinished.push({ record, hasSnapshot: record.cluster_id === clusterId && (await hasSnapshot(run, record)) });
   const world = { now: run.started, clusterId, databases, unfinished, backups: await run.backups() };

@@ -7,20 +7,24 @@ import { BackupOrRestoreRun, type BackupRunTestOverrides, type RunConclusion } f
 import { checkBackupFilesBeforeRestore, markBackupProven } from './check-backups.ts';
 import { chooseBackup, restoreCommand } from './decide/choose-backup.ts';
 import { decideRestore, type RestoreDecision, type RestoreWorld } from './decide/decide-restore.ts';
-import { backupStartTime, utcMinuteText } from './decide/manifest.ts';
+import { type Backup, backupStartTime, utcMinuteText } from './decide/manifest.ts';
 import {
   parseRestoreScope,
+  type RestorePlan,
   type RestoreScope,
   recycleBinAdvice,
   restorePlanText,
   restoreScopeName,
   restoresUnderDifferentName,
 } from './decide/restore-plan.ts';
+import type { RestoreJob } from './decide/restore-record.ts';
 import { isGoodResult, provesBackup, restoreHeadline } from './decide/verdict.ts';
 import {
+  type DefinitionsTarget,
   databasesWithoutSnapshot,
   describeRightsToRestore,
   restoreDefinitions,
+  type SavedDefinitions,
 } from './definitions/restore-definitions.ts';
 import { DataRestorer, readRestoreRecord } from './restore-data.ts';
 import { RESTORE_INTERRUPTED_PROBLEM, readRestoreJob } from './starrocks/restore-job.ts';
@@ -55,53 +59,88 @@ export function runRestore(
 
 const RUN_INTERRUPTED = { code: 'E_CANCELLED', message: 'The run was interrupted.', hint: 'Run it again.' } as const;
 
-/** The story of a restore: observe, decide, check the files, copy and compare, add the definitions, record. */
+/** The story of a restore. */
 async function restoreFromBackup(run: BackupOrRestoreRun, what: string, from: string): Promise<RunConclusion> {
   const { options, connected } = run;
-  const { sql, bucket } = connected;
   const scope = parseRestoreScope(what, options.databases);
-  const world = await observeForRestore(run);
-  const recover = world.backups.some(one => one.foreign !== true) ? recycleBinAdvice(scope, world.tables) : null;
-  if (recover !== null) run.notes.push(recover.before);
-
   const declared = options.source === undefined ? options.desired.cluster.backup?.databases : undefined;
+
+  const world = await observeForRestore(run);
+  const nameIsTaken = adviseRecycleBin(run, scope, world);
   const decision = decideRestore({ scope, from, databases: options.databases ?? declared }, world);
-  const { steps, restoresDefinitions } = decision;
-  const plans = steps.map(({ plan }) => plan);
+  const plans = decision.steps.map(({ plan }) => plan);
   const backup = await checkBackupFilesBeforeRestore(run, decision.backup, plans);
-  const saved = await bucket.definitionsOf(backup);
-  const isResumed = steps.some(({ resumes }) => resumes !== null);
-  const failed = databasesWithoutSnapshot(backup, saved);
-  const target = { scope, plans, failed, isResumed, backends: Math.max(1, connected.cluster.backends) };
-  const told = showDecision(run, scope, decision);
+  const part = showDecision(run, scope, decision);
+  const saved = await connected.bucket.definitionsOf(backup);
+  const definitions = definitionsStep(run, scope, decision, saved);
   if (options.dryRun) {
-    if (restoresDefinitions) run.notes.push(...(await describeRightsToRestore(sql, saved, target)));
-    return { headline: `would restore ${told}, and write over nothing` };
+    await definitions.show();
+    return { headline: `would restore ${part}, and write over nothing` };
   }
 
   const restorer = new DataRestorer(run, { backup, saved, catalog: world }, await run.openRepository());
-  for (const step of steps) if (!(await restorer.restore(step))) failed.push(step.plan.from);
-  const hasData = plans.every(plan => !failed.includes(plan.from));
-  if (recover !== null && hasData) run.notes.splice(run.notes.indexOf(recover.before), 1, recover.after);
-  if (restoresDefinitions && (hasData || scope.kind === 'all')) {
-    await run.step([{ item: 'definition', name: 'users, grants, views and settings' }], async () => {
-      const results = await restoreDefinitions(sql, saved, target, doing => run.doing(doing));
-      run.addResults(results);
-      const open = results.filter(one => !isGoodResult(one)).length;
-      return open === 0 ? 'as the backup has them' : `${plural(open, 'thing is', 'things are')} not as before`;
-    });
-  }
+  const failed: string[] = [];
+  for (const step of decision.steps) if (!(await restorer.restore(step))) failed.push(step.plan.from);
+  if (failed.length === 0) nameIsTaken();
+  if (failed.length === 0 || scope.kind === 'all') await definitions.restore(failed);
   await restorer.finish();
+
   if (provesBackup(run.results)) {
     await markBackupProven(run, backup, run.results);
     await publishBackupMetrics(run);
   }
+  return { headline: restoreHeadline(part, run.results), ...offerSwap(run, scope, plans) };
+}
 
+/**
+ * Advises RECOVER, also if the run is then refused. A cluster that was founded anew has nothing to recover.
+ * @returns a function that rewords the advice once the restore has taken the name
+ */
+function adviseRecycleBin({ notes }: BackupOrRestoreRun, scope: RestoreScope, world: RestoreWorld): () => void {
+  const advice = world.backups.some(one => one.foreign !== true) ? recycleBinAdvice(scope, world.tables) : null;
+  if (advice === null) return () => undefined;
+  const at = notes.push(advice.before) - 1;
+  return () => void notes.splice(at, 1, advice.after);
+}
+
+/** Returns the step for users, grants, views and settings. It does nothing if an earlier run has restored them. */
+function definitionsStep(
+  run: BackupOrRestoreRun,
+  scope: RestoreScope,
+  { backup, steps, restoresDefinitions }: RestoreDecision,
+  saved: SavedDefinitions,
+): { show(): Promise<void>; restore(failed: readonly string[]): Promise<void> } {
+  const { sql, cluster } = run.connected;
+  const targetWithout = (failed: readonly string[]): DefinitionsTarget => ({
+    scope,
+    plans: steps.map(({ plan }) => plan),
+    failed: [...failed, ...databasesWithoutSnapshot(backup, saved)],
+    isResumed: steps.some(({ resumes }) => resumes !== null),
+    backends: Math.max(1, cluster.backends),
+  });
+  return {
+    async show() {
+      if (restoresDefinitions) run.notes.push(...(await describeRightsToRestore(sql, saved, targetWithout([]))));
+    },
+    async restore(failed) {
+      if (!restoresDefinitions) return;
+      await run.step([{ item: 'definition', name: 'users, grants, views and settings' }], async () => {
+        const results = await restoreDefinitions(sql, saved, targetWithout(failed), doing => run.doing(doing));
+        run.addResults(results);
+        const open = results.filter(one => !isGoodResult(one)).length;
+        return open === 0 ? 'as the backup has them' : `${plural(open, 'thing is', 'things are')} not as before`;
+      });
+    },
+  };
+}
+
+/** Offers to swap a table with its copy if that equals the backup. */
+function offerSwap(run: BackupOrRestoreRun, scope: RestoreScope, plans: readonly RestorePlan[]): RunConclusion {
   const isCopy = scope.kind === 'table' && plans.some(restoresUnderDifferentName);
-  const beside =
-    isCopy && run.results.every(one => one.item !== 'table' || isGoodResult(one)) && restoreScopeName(scope);
-  if (beside !== false) run.notes.push(`To swap it in: ${restoreCommand({}, [beside, '--swap'])}`);
-  return { headline: restoreHeadline(told, run.results), ...(beside !== false && { beside }) };
+  if (!isCopy || run.results.some(one => one.item === 'table' && !isGoodResult(one))) return {};
+  const beside = restoreScopeName(scope);
+  run.notes.push(`To swap it in: ${restoreCommand({}, [beside, '--swap'])}`);
+  return { beside };
 }
 
 async function observeForRestore(run: BackupOrRestoreRun): Promise<RestoreWorld> {
@@ -109,7 +148,7 @@ async function observeForRestore(run: BackupOrRestoreRun): Promise<RestoreWorld>
   await connected.observe();
   const { restores } = await readRestoreRecord(connected);
   const tables = await readExistingTables(connected.sql);
-  const jobs = new Map();
+  const jobs = new Map<string, RestoreJob>();
   for (const { into, todo } of restores) {
     const job = todo.length > 0 && tables.has(into) ? await readRestoreJob(connected.sql, into) : undefined;
     if (job !== undefined) jobs.set(into, job);
@@ -146,7 +185,7 @@ function showDecision(run: BackupOrRestoreRun, scope: RestoreScope, decision: Re
 async function restoreMetadata(run: BackupOrRestoreRun, from: string): Promise<RunConclusion> {
   const { connected, options } = run;
   await connected.connect();
-  const has = ({ metadata }: RestoreDecision['backup']): boolean => metadata !== undefined;
+  const has = ({ metadata }: Backup): boolean => metadata !== undefined;
   const catalog = { backups: await run.backups(), source: options.source };
   const covers = catalog.backups.some(has) ? has : () => true;
   const backup = chooseBackup(catalog, { name: from, words: ['--metadata'], covers, has });
