@@ -71,7 +71,7 @@ function episode(dice: Dice): Step[] {
       return [...loss(dice), ...killed(dice, first), ...acts(), first];
     },
     () => {
-      const spoilt = dice.some(1, () => spoiling(dice, 'unfinished'));
+      const spoilt = dice.chance(0.7) ? [spoiling(dice, 'unfinished')] : [];
       return [...killed(dice, { kind: 'backup' }), ...spoilt, ...acts(), backup(dice), ...loss(dice), restore(dice)];
     },
     () => [spoiling(dice, 'finished'), ...dice.some(1, command), ...loss(dice), restore(dice)],
@@ -168,7 +168,8 @@ function restore(dice: Dice): Command {
 const CHANGES_OF_RUN = { backup: 30, prove: 10, restore: 12, swap: 5 };
 
 const moment = (dice: Dice, { kind }: Command): Moment => ({
-  changes: dice.below(CHANGES_OF_RUN[kind]),
+  // A real backup spends most of its time in the upload, which follows about its eighth change.
+  changes: kind === 'backup' && dice.chance(0.5) ? 6 + dice.below(5) : dice.below(CHANGES_OF_RUN[kind]),
   later: dice.one([0, dice.below(12)]),
 });
 
