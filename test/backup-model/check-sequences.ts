@@ -17,10 +17,12 @@ interface Search {
   readonly runs: number;
   /** The search ends when this many rules are broken. */
   readonly mostFailures: number;
+  /** Is called after each sequence, with the number of those played and the failures so far. */
+  readonly onProgress?: (played: number, failures: readonly string[]) => void;
 }
 
 /** Plays and judges random sequences. */
-export async function checkSequences({ seed, runs, mostFailures }: Search): Promise<Outcome> {
+export async function checkSequences({ seed, runs, mostFailures, onProgress }: Search): Promise<Outcome> {
   const counts = Object.fromEntries(Object.keys(SITUATIONS).map(name => [name, 0]));
   const failures = new Map<string, string>();
   for (let at = seed; at < seed + runs && failures.size < mostFailures; at++) {
@@ -28,6 +30,7 @@ export async function checkSequences({ seed, runs, mostFailures }: Search): Prom
     for (const name of situations) counts[name] = (counts[name] ?? 0) + 1;
     if (complaint !== null && !failures.has(complaint.rule))
       failures.set(complaint.rule, await failureText(at, complaint.rule));
+    onProgress?.(at + 1 - seed, [...failures.values()]);
     // A sequence never waits, so nothing else in the process would get its turn.
     await setImmediate();
   }

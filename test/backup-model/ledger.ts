@@ -63,6 +63,7 @@ export class Ledger {
   readonly #starrocks: StarRocks;
   readonly #bucket: Bucket;
   readonly #begun = new Map<string, BegunBackup>();
+  #tablesBeforeRun: ReadonlyMap<string, Table> = new Map();
 
   constructor(starrocks: StarRocks) {
     this.#starrocks = starrocks;
@@ -87,6 +88,11 @@ export class Ledger {
     return this.losses(backup).length === 0;
   }
 
+  /** A backup answers for the tables that were there when its first run started, and that are there at its end. */
+  seeRunStart(): void {
+    this.#tablesBeforeRun = this.#starrocks.catalog.tablesByName();
+  }
+
   /**
    * Takes note of an object that a run has just written.
    * @param refused the query that StarRocks has refused to that run so far
@@ -97,7 +103,7 @@ export class Ledger {
     if (folder === undefined || name === undefined || object === undefined || NOT_NEEDED.test(key)) return;
     const { catalog } = this.#starrocks;
     const begun = this.#begun.get(name) ?? {
-      tables: catalog.tablesByName(),
+      tables: this.#tablesBeforeRun,
       files: new Map(),
       rights: null,
       hasCounts: false,

@@ -13,14 +13,19 @@ if (!Number.isSafeInteger(runs) || runs < 1 || !Number.isSafeInteger(seed)) {
 }
 
 process.stdout.write(`${runs} sequences, seed ${seed}\n`);
-const { counts, failures } = await checkSequences({ seed, runs, mostFailures: Number.POSITIVE_INFINITY });
+let printed = 0;
+const onProgress = (played: number, found: readonly string[]): void => {
+  for (; printed < found.length; printed++) process.stdout.write(`WRONG: ${found[printed]}\n\n`);
+  if (played % 5000 === 0) process.stderr.write(`${played} sequences\n`);
+};
+const { counts, failures } = await checkSequences({ seed, runs, mostFailures: Number.POSITIVE_INFINITY, onProgress });
 const { user, system } = process.cpuUsage();
 const rare = Object.entries(counts).filter(([, count]) => count < Math.floor(runs / 1000));
 const lines = [
   `${((user + system) / 1000 / runs).toFixed(1)} ms of CPU for each sequence`,
   ...Object.entries(counts).map(([name, count]) => `${String(count).padStart(9)}  ${name}`),
   ...rare.map(([name, count]) => `too rare: ${name} (${count})`),
-  ...failures.map(story => `\nWRONG: ${story}`),
+  `${failures.length} rules broken`,
 ];
 process.stdout.write(`${lines.join('\n')}\n`);
 process.exitCode = rare.length + failures.length > 0 ? 1 : 0;

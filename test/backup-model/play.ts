@@ -74,6 +74,7 @@ class Stage {
     const [starrocks, ledger] = [this.#starrocks, this.#ledger];
     this.#takeASecond();
     starrocks.work();
+    ledger.seeRunStart();
     const { listed } = ledger;
     const from = command.from === undefined ? undefined : listed[command.from % listed.length];
     const before = observeBefore(starrocks, ledger);
