@@ -11,10 +11,11 @@ export const askedTables = (command: Command, { tables }: TrueBackup): [string, 
   [...tables].filter(([name]) => asksFor(command, name));
 
 /** Returns the newest table that StarRocks has made of this one, under a name where a person would look for it. */
-export function restoredCopy({ catalog }: Evidence, backup: TrueBackup, name: string): Table | undefined {
+export function restoredCopy({ catalog, command }: Evidence, backup: TrueBackup, name: string): Table | undefined {
   const tables = catalog.tablesByName();
   const snapshot = backup.snapshots.find(({ database }) => database === databaseOf(name));
-  return [name, `${name}_restored`, name.replace('.', '_restored.')]
+  const beside = command.what === name ? `${name}_restored` : name.replace('.', '_restored.');
+  return (command.what === 'all' ? [name] : [name, beside])
     .flatMap(place => tables.get(place) ?? [])
     .filter(({ source }) => source?.snapshot === snapshot?.name && source?.table.id === backup.tables.get(name)?.id)
     .sort((a, b) => b.id - a.id)[0];
