@@ -73,7 +73,10 @@ function story(): void {
       copyFileSync(join(cluster.project.folder, 'cluster.yaml'), join(clone.folder, 'cluster.yaml'));
       await then('compile');
       clone.commit('Our cluster');
+      // The proof of 0.3.0 would take the number of rows that the FE has stored, which is 0 right after a restore.
+      await sql('SET GLOBAL enable_rewrite_simple_agg_to_meta_scan = false');
       await then('backup');
+      await sql('SET GLOBAL enable_rewrite_simple_agg_to_meta_scan = true');
     } finally {
       clone.remove();
       rmSync(source, { recursive: true });

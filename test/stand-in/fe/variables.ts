@@ -7,6 +7,7 @@ const NEW: Readonly<Record<string, string>> = {
   activate_all_roles_on_login: 'false',
   enable_adaptive_sink_dop: 'true',
   enable_profile: 'false',
+  enable_rewrite_simple_agg_to_meta_scan: 'true',
   exec_mem_limit: '2147483648',
   new_planner_optimize_timeout: '3000',
   query_timeout: '300',
