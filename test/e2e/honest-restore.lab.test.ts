@@ -96,7 +96,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
   });
 
   it('a backup that loses the values of a column before its manifest is damaged', async () => {
-    await commands.kill('backup', /backing up shop: uploading/);
+    await commands.kill('backup', /backing up shop: (taking the snapshot|uploading|finishing)/);
     await becomes(() => valuesOf('SHOW BACKUP FROM shop', 'State'), ['FINISHED']);
     const [snapshot] = await valuesOf('SHOW BACKUP FROM shop', 'SnapshotName');
     const [{ PARTITION_ID: partition } = {}] = (
@@ -109,13 +109,13 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     damaged = await newest();
   });
 
-  it('a damaged backup is restored only by its name, and then never with exit code 0', async () => {
+  it('a damaged backup is not taken by default, and its name does not make it whole', async () => {
     await sql('DROP DATABASE IF EXISTS shop FORCE');
     const refusal = await isRefused('restore shop');
     for (const name of [whole, damaged]) expect(refusal).toContain(`--from ${name}`);
     expect(await databases()).not.toContain('shop');
-    const { code, screen } = await commands.run(`restore shop --from ${damaged}`);
-    expect([1, 2], screen).toContain(code);
+    const { code, report, screen } = await commands.run(`restore shop --from ${damaged}`);
+    expect([code, codesOf(report)], screen).toEqual([1, ['E_ROWS_LOST']]);
     expect(s3.objects().filter(name => name.includes(`${damaged}/proof.json`))).toEqual([]);
   });
 

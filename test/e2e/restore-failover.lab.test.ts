@@ -3,7 +3,7 @@ import { ask } from '../faults/ask.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
+import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { BackupCommands, PATIENT_PLANNER, tableResults } from './backup-commands.ts';
 import { becomes, Cluster, codesOf, type Machine } from './cluster.ts';
@@ -70,7 +70,13 @@ describeInLab('three FEs and three replicas, whose leader dies during each copy'
 
   it('the backup is whole and proven', async () => {
     const isUnfinished = async (): Promise<boolean> => !s3.objects().some(name => name.includes('/__info_'));
-    const { code, screen } = await commands.run('backup', [/shop: uploading/, () => changeLeader(isUnfinished)]);
+    // A small upload may begin and end between two lines of progress.
+    const duringUpload = async (): Promise<void> => {
+      const state = async () => (await sql('SHOW BACKUP FROM shop'))[0]?.['State'];
+      await expect.poll(state, { interval: 200, timeout: patience(60_000) }).toMatch(/^(UPLOADING|SAVE_META)$/);
+      await changeLeader(isUnfinished);
+    };
+    const { code, screen } = await commands.run('backup', [/beginning with shop/, duringUpload]);
     expect(code, screen).toBe(0);
     expect(await commands.list()).toMatchObject([{ proven: true }]);
   });
