@@ -142,6 +142,8 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
 
   it('a killed `restore all` goes on, and runs no name of a column as SQL', async () => {
     await commands.kill(`restore all --from ${whole}`, /restoring shop: download/);
+    // The job ends while no run is looking, so the next run must find out that nobody has written since.
+    await becomes(() => valuesOf('SHOW RESTORE FROM shop', 'State'), ['FINISHED']);
     const [{ JobId: job } = {}] = await sql('SHOW RESTORE FROM shop');
     const restored = await commands.run(`restore all --from ${whole}`);
     const { code, report, screen } = restored;
