@@ -84,6 +84,15 @@ export class Ledger {
     return [...files].flatMap(([key, etag]) => (this.#bucket.get(key)?.etag === etag ? [] : key));
   }
 
+  /** Whether the backup's rows.json has a count for a partition of this table that has rows. */
+  hasCountedRowsOf({ folder }: TrueBackup, name: string): boolean {
+    const [database = '', table = ''] = name.split('.');
+    const key = `${folder}rows.json`;
+    if (this.spoiled.has(key)) return true;
+    const counts = JSON.parse(this.#bucket.get(key)?.body.toString() ?? '{}');
+    return Object.values<number[]>(counts[database]?.[table] ?? {}).some(([, rows = 0]) => rows > 0);
+  }
+
   isWhole(backup: TrueBackup): boolean {
     return this.losses(backup).length === 0;
   }

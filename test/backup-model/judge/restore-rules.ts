@@ -67,9 +67,13 @@ export const RESTORE_RULES: Readonly<Record<string, Rule>> = {
     return isChosenByRun && evidence.before.marked.includes(backup) ? [`it took ${backup.name}`] : [];
   }),
 
-  'A restore that could not count the rows does not end with 0': afterRestore([0], ({ refused }) =>
-    refused === 'COUNT' ? ['StarRocks refused to count'] : [],
-  ),
+  'A restore that could not count the rows does not end with 0': afterRestore([0], (evidence, backup) => {
+    const { refused, command, ledger } = evidence;
+    if (refused !== 'COUNT') return [];
+    // A backup has no count for a partition that people wrote to meanwhile, so there is nothing to compare.
+    const counted = askedTables(command, backup).filter(([name]) => ledger.hasCountedRowsOf(backup, name));
+    return counted.map(([name]) => `StarRocks refused to count ${name}`);
+  }),
 
   'A finished restore is never passed off as a new one': afterRestore([0, 2], (evidence, backup) =>
     askedTables(evidence.command, backup).flatMap(([name]) => {
