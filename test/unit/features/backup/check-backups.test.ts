@@ -102,6 +102,26 @@ describe('a new backup', () => {
     expect((await manifests()).map(({ damaged }) => damaged?.by)).toEqual(['check', undefined]);
   });
 
+  it('that lost the data files of a partition without a count has a gap, and pushes out no other', async () => {
+    play.keep = 1;
+    await backUp();
+    const good = await backUp();
+    starrocks.stuck = (database, state) => {
+      if (database === 'sales' && state === 'SNAPSHOTING') starrocks.databases['sales'] = { orders: 9, items: 0 };
+      return undefined;
+    };
+    const lose = () => {
+      const snapshot = starrocks.jobs.get('sales')?.SnapshotName;
+      s3.lose(new RegExp(`${play.folder}/.*__ss_${snapshot}/.*${DATA}`));
+    };
+    const report = await run({ onProgress: ({ doing }) => void (doing === 'listing the files of sales' && lose()) });
+    expect([report.outcome, report.dangers]).toEqual([
+      'differs',
+      [expect.stringContaining('may lack rows of sales.orders')],
+    ]);
+    expect((await manifests()).map(({ name }) => name)).toContain(good.name);
+  });
+
   it.each([DATA, '__idx_'])('that loses %s right before its proof fails without a RESTORE', async files => {
     const lose = () => s3.lose(new RegExp(`${play.folder}/.*${files}`));
     const report = await run({ onProgress: ({ doing }) => void (doing?.startsWith('choosing tables') && lose()) });

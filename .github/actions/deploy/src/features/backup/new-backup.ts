@@ -38,6 +38,8 @@ const WRITTEN_LATER: readonly string[] = [
   BACKUP_FILE_NAMES.damaged,
 ];
 
+const NO_DATA_FILE = 'a partition has no data file, and changed before its rows were counted';
+
 /**
  * Completes a backup by listing its files and writing its manifest. Then reads the backup back from the bucket, and
  * checks that all files are there. Any damage is among the run's results.
@@ -51,9 +53,15 @@ export async function finalizeBackup(
   const { bucket, settings, cluster } = run.connected;
   const { name } = about;
   const databases: [string, CopiedDatabase][] = [];
-  for (const [database, { snapshot, timestamp, as_of, tables, schemas = {}, uncounted = {}, rows }] of copies) {
+  for (const [database, { snapshot, timestamp, as_of, tables, schemas = {}, uncounted: failures, rows }] of copies) {
     run.doing(`listing the files of ${database}`);
-    const files = await recordSnapshotFiles({ bucket, backup: name, snapshot }, rows);
+    const doubted = new Set<string>();
+    const files = await recordSnapshotFiles({ bucket, backup: name, snapshot }, rows, table => doubted.add(table));
+    const uncounted = { ...Object.fromEntries([...doubted].map(table => [table, NO_DATA_FILE])), ...failures };
+    for (const table of doubted) {
+      const message = `The backup may lack rows of ${database}.${table}: ${NO_DATA_FILE}. Back up again.`;
+      run.addResults([{ item: 'table', name: `${database}.${table}`, kind: 'not-compared', message }]);
+    }
     databases.push([database, { snapshot, timestamp, as_of, tables, schemas, uncounted, files }]);
   }
   run.doing('writing the manifest');

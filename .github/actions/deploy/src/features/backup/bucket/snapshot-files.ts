@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { DeployError } from '../../../base/error.ts';
-import type { RowCounts } from '../decide/compare-table.ts';
+import { EMPTY_PARTITION_VERSION, type RowCounts } from '../decide/compare-table.ts';
 import type { BackupManifest, MissingOrChangedFiles, SnapshotFileList, StoredObject } from '../decide/manifest.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts';
@@ -126,8 +126,14 @@ const NO_TABLET = -1;
 /**
  * Writes a list of a snapshot's files into the backup's folder, so that later checks can detect lost files. To detect
  * files that are already missing or changed, it also compares the list with the snapshot's tablets and row counts.
+ * @param onDoubt gets each table with a partition that was written to, has no data file, and was not counted: its rows
+ * may have been deleted, or its files lost
  */
-export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowCounts): Promise<SnapshotFileList> {
+export async function recordSnapshotFiles(
+  listed: SnapshotLocation,
+  counts: RowCounts,
+  onDoubt?: (table: string) => void,
+): Promise<SnapshotFileList> {
   /** By tablet id, the `TABLET_FILES` that the tablet has. */
   const tablets = new Map<number, number>();
   const has = (tablet: number, file: number): boolean => ((tablets.get(tablet) ?? 0) & file) !== 0;
@@ -159,6 +165,8 @@ export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowC
       const halved = ids.filter(tablet => has(tablet, HEADER) !== has(tablet, COLUMN_GROUPS));
       const broken = ids.filter(tablet => isChanged(tablet) || !has(tablet, HEADER | PRIMARY_KEY_HEADER));
       const [version, rows = 0] = counts[table]?.[name] ?? [];
+      const taken = versions?.get(table)?.get(name)?.version ?? EMPTY_PARTITION_VERSION;
+      if (taken > EMPTY_PARTITION_VERSION && version !== taken && !ids.some(id => has(id, DATA))) onDoubt?.(table);
       if (lost.length > 0) gaps.add({ table, count: lost.length, first: `the tablet ${lost[0]} is missing` });
       else if (halved[0] !== undefined) {
         const first = `${halved[0]}.${has(halved[0], HEADER) ? 'dcgs_snapshot' : 'hdr'} is missing`;
