@@ -133,6 +133,9 @@ export const RESTORE_RULES: Readonly<Record<string, Rule>> = {
     const isObvious = new Set(ledger.listed.map(one => one.clusterId)).size === 1;
     const backup = evidence.from ?? (isObvious ? ledger.backups[0] : undefined);
     if (backup === undefined || !before.whole.includes(backup) || backup.lacks.length > 0) return [];
+    // A table that was dropped during the backup leaves a grant that cannot come back.
+    const granted = [...(backup.rights ?? [])].flatMap(right => /\w+\.\w+$/.exec(right) ?? []);
+    if (granted.some(name => !backup.tables.has(name))) return [];
     const asked = askedTables(command, backup).map(([name]) => name);
     const placeOf = command.what?.includes('.') === true ? (name: string) => name : databaseOf;
     const taken = [...before.tables.values()].map(({ name }) => placeOf(name));
