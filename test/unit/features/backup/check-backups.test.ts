@@ -166,6 +166,12 @@ describe('before a restore', () => {
     expect((await restored({ what: 'sales.orders', from: good.name })).problems).toEqual([]);
   });
 
+  it('a list of files that cannot be read leaves the table not compared, and offers no swap', async () => {
+    s3.overwrite(inFolder(await backUp(), 'files/hr'));
+    const { results, beside } = await restored({ what: 'hr.people' });
+    expect([results?.find(({ item }) => item === 'table')?.kind, beside]).toEqual(['not-compared', undefined]);
+  });
+
   it('the damage of another table is no reason to refuse', async () => {
     s3.lose(inSales(await backUp(), DATA));
     expect((await restored({ what: 'sales.items' })).problems).toEqual([]);

@@ -44,7 +44,7 @@ async function findFaults(
     const data = losses.map(loss => ({ of: loss.table === null ? database : `${database}.${loss.table}`, loss }));
     return {
       data: data.map(({ of, loss }) => ({ of, why: lossText(of, loss) })),
-      others: unread.length === 0 ? [] : [`the list of the files of ${database} cannot be read`],
+      others: unread.length === 0 ? [] : [unreadListText(database)],
     };
   };
   const all = await Promise.all([...wanted].map(([database, tables]) => gate.run(() => check(database, tables))));
@@ -53,6 +53,8 @@ async function findFaults(
     others: [...all.flatMap(({ others }) => others), ...(await checkBackupFolder(bucket, backup))],
   };
 }
+
+const unreadListText = (database: string): string => `the list of the files of ${database} cannot be read`;
 
 const lossText = (of: string, { count, first }: MissingOrChangedFiles): string =>
   count === 1 ? `in ${of}, ${first}` : `in ${of}, ${first}, and ${count - 1} more`;
@@ -151,8 +153,9 @@ export async function checkBackupFilesAfterRestore(
   backup: Backup,
   plan: NeededTables,
 ): Promise<string | null> {
-  const { data } = await findFaultsOfPlan(run, backup, [plan]);
-  const why = faultsText({ data, others: [] });
+  const { data, others } = await findFaultsOfPlan(run, backup, [plan]);
+  // Without the list, nobody can tell whether a file is lost.
+  const why = faultsText({ data, others: others.filter(fault => fault === unreadListText(plan.from)) });
   if (why !== null && backup.damaged?.by !== 'restore') await writeDamageMark(run, backup.name, { why, by: 'check' });
   return why;
 }
