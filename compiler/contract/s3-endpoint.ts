@@ -1,4 +1,4 @@
-/** What the endpoint of a bucket means, for the compiler and for the requests of a run. */
+/** Interprets the endpoint of a bucket, for the compiler and for the requests of a run. */
 
 /** StarRocks' properties of a bucket, by name. */
 type Properties = Readonly<Record<string, string>>;

@@ -16,7 +16,7 @@ import { Wire } from './wire.ts';
 export interface Verdict {
   /** The first rule that a run has broken. The sequence ends there. */
   readonly complaint: Complaint | null;
-  /** What has happened, line by line, with all that the runs have printed. */
+  /** The steps so far, line by line, with the output of each run. */
   readonly story: readonly string[];
   /** One entry for each time that a run was in one of the `SITUATIONS`. */
   readonly situations: readonly string[];

@@ -3,7 +3,7 @@ import { type Catalog, contentOf, type Table } from '../starrocks/catalog.ts';
 import type { StarRocks } from '../starrocks/starrocks.ts';
 import type { Command } from '../steps.ts';
 
-/** What a run tells the person or the script that has started it. */
+/** The result of a run, as the person or the script that started it sees it. */
 export interface Ending {
   readonly code: number;
   /** It says that it stopped before its first change. */
