@@ -4,7 +4,7 @@ import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
 import { type FrontendRow, knownValue, type ObservedMachine, unknownWithReason } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../planner/plan/worlds.ts';
-import { FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
+import { DAMAGED_HEADERS, DAMAGED_JOURNAL, FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
 import { answersWith, BE, desired, diagnosed, FE, first, healthy, type Sickness, worldWith } from './sick.ts';
 
 const GB = 1e9;
@@ -213,6 +213,17 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_META_UNREADABLE',
     /load meta block 12 failed/,
   ],
+  ['a damaged journal', FE, cursed(DAMAGED_JOURNAL), 'D_JOURNAL_DAMAGED', /Log is invalid, fileName: 00000000\.jdb/],
+  [
+    'a journal with a wrong checksum',
+    FE,
+    cursed(
+      ' LOG_CHECKSUM: Checksum invalid on read, log is likely invalid. Environment is invalid and must be closed.',
+    ),
+    'D_JOURNAL_DAMAGED',
+    /Checksum invalid on read/,
+  ],
+  ['damaged headers of tablets', BE, cursed(DAMAGED_HEADERS), 'D_TABLETS_DAMAGED', /file is too short .*000012\.sst/],
   [
     'a journal that a newer release has written',
     FE,
@@ -688,6 +699,18 @@ describe('a crash loop', () => {
   it('is none when the last of its restarts is long ago', () => {
     expect(codes({ container: started, facts: at('2026-12-01T09:00:00Z') })).toEqual(['D_UNKNOWN']);
     expect(codes({ container: started })).toEqual(['D_UNKNOWN']);
+  });
+
+  const coming = { container: { health: 'starting' }, row: { err_msg: 'Connection refused' } } as const;
+
+  it('is no reason to wait a minute', () => {
+    expect(codes(coming)).toEqual(['D_NOT_LISTENING', 'D_STARTING']);
+    const container = { ...coming.container, ...started };
+    expect(codes({ ...coming, container, facts: at('2026-12-01T08:00:20Z') })).toEqual(['D_CRASHES']);
+  });
+
+  it('need not be counted first if the log names a fault', () => {
+    expect(codes({ ...coming, log: DAMAGED_HEADERS })).toEqual(['D_TABLETS_DAMAGED']);
   });
 
   it('is not called a container that somebody stopped', () => {

@@ -104,6 +104,18 @@ it('a normal stop of a BE has no first error, and neither have the complaints of
   expect(firstLogError(`${STOPPED}\n${BEGINNING}`)).toBeNull();
 });
 
+it('the counters of the tablet scheduler are no errors', () => {
+  const counters =
+    'TStat num of tablet being scheduled failed: 3464 (+130)\nTStat num of replica missing error: 746 (+0)';
+  expect(firstLogError(`${UP}\n${counters}`)).toBeNull();
+});
+
+it('an error from the time when the node worked does not explain why later starts fail', () => {
+  const slow = error('statistics query timed out');
+  expect(firstLogError([slow, BEGINNING].join('\n'))).toBe(slow);
+  expect(firstLogError([slow, BEGINNING, BEGINNING].join('\n'))).toBeNull();
+});
+
 it('the stack trace of a BE does not push its errors aside', () => {
   expect(firstLogError(FEW_FILES)).toContain('File descriptor number is less than 60000');
   expect(logExcerpt(FEW_FILES).filter(line => line.includes('@'))).toHaveLength(2);

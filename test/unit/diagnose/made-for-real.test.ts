@@ -19,6 +19,8 @@ const notMade: Readonly<Record<string, string>> = {
   D_NOT_STARTED: 'whatever else Docker refuses, it refuses before a deploy has made a container',
   D_NEWER_META: 'the stand-in of an older release reads the journal of a newer one',
   D_META_UNREADABLE: 'the stand-in reads each metadata that it finds whole',
+  D_JOURNAL_DAMAGED: 'the stand-in has no checksums in its journal',
+  D_TABLETS_DAMAGED: 'the stand-in has no headers of tablets',
   D_LOST_LEADERSHIP: 'the FE that ends so is back before anybody asks',
   D_ROLE_CONFLICT: 'the stand-in does not compare the role of its metadata with that of its row',
   D_WRONG_MODE: 'the stand-in knows IP mode only, as this tool does',

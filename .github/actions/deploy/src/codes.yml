@@ -778,7 +778,7 @@ diagnoses:
       do: "Correct `fe_conf` or `be_conf`."
     D_CRASHES:
       means: "The process exits soon after each start."
-      do: "Read the first ERROR in `npm run logs`."
+      do: "Read `npm run logs` from the end."
     D_DATA_LOST:
       means: "A data folder has become empty."
       do: "Mount the disk, or see [lost disks](disks.md#a-be-has-lost-a-disk)."
@@ -803,6 +803,9 @@ diagnoses:
     D_IMAGE:
       means: "The image is not on the machine."
       do: "Deploy. If the pull fails, try `docker pull` there."
+    D_JOURNAL_DAMAGED:
+      means: "The FE's copy of the journal is damaged."
+      do: "If most other FEs run, stop it, move its metadata aside, and deploy."
     D_JVM:
       means: "The JVM refuses its options, or its heap is too small."
       do: "Correct `fe_java_options`, or raise `fe_heap`."
@@ -911,6 +914,9 @@ diagnoses:
     D_SUDO:
       means: "sudo asks for a password."
       do: "Allow `NOPASSWD` in `/etc/sudoers.d`."
+    D_TABLETS_DAMAGED:
+      means: "The headers of the BE's tablets are damaged."
+      do: "Stop it, move its storage aside, and see [lost disks](disks.md#a-be-has-lost-a-disk)."
     D_TOKEN:
       means: "Its metadata or storage has the token of another cluster."
       do: "Move that folder aside, and deploy."
@@ -919,7 +925,7 @@ diagnoses:
       do: "Lower `ulimits`, or raise those of the Docker service."
     D_UNKNOWN:
       means: "No known cause matches."
-      do: "Read the first ERROR in `npm run logs`."
+      do: "Read `npm run logs` from the end."
     D_UNREACHABLE:
       means: "The machine or its network is down."
       do: "Look at its console. Write `maintenance: true` while it is away."

@@ -244,6 +244,26 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     todo: 'Go back to the release that it last ran. If a majority of the other FEs runs, you can instead stop this FE, move its metadata folder aside (never delete it) and deploy: it joins again.',
   },
   {
+    code: 'D_JOURNAL_DAMAGED',
+    recognise: symptomOnlyForNodeKind(
+      'fe',
+      anySymptom(
+        logLineSymptom(/^\S*LogVerificationException: Log is invalid/),
+        logLineSymptom(/LOG_CHECKSUM/),
+        // Quote this line last: it suggests deleting a marker file, and the FE would then run on the damaged journal.
+        logLineSymptom(/persistent data corruption that was detected earlier/),
+      ),
+    ),
+    cause: 'Its copy of the journal is damaged, for example by a power loss or a failing disk.',
+    todo: 'If a majority of the other FEs runs, stop this FE, move its metadata folder aside (never delete it) and deploy: it joins again.',
+  },
+  {
+    code: 'D_TABLETS_DAMAGED',
+    recognise: symptomOnlyForNodeKind('be', logLineSymptom(/init path failed, error=Corruption/)),
+    cause: 'The headers of its tablets are damaged, for example by a power loss or a failing disk.',
+    todo: 'Stop this BE, move its storage folder aside (never delete it) and deploy, as for a lost disk.',
+  },
+  {
     code: 'D_DATA_LOST',
     recognise: evidence => (isRunningWithLostData(evidence.node) ? emptyFolders(evidence) : null),
     cause: 'It runs without the data that it had in a folder, so queries that read there may fail.',
@@ -453,14 +473,14 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_NOT_LISTENING',
     recognise: portNotListeningSymptom,
-    cause: 'The container runs, but its process does not listen: it is starting, or it crashes again and again.',
+    cause: 'The container runs, but its process does not listen: it is starting, or it hangs.',
     todo: 'Wait a minute; then read its log (`logs`).',
   },
   {
     code: 'D_CRASHES',
     recognise: crashLoopSymptom,
     cause: 'The process exits soon after each start.',
-    todo: 'Read its log (`logs`): the first ERROR before the end is the reason.',
+    todo: 'Read its log (`logs`) from the end: the reason is among the errors of its last start.',
   },
   {
     code: 'D_SLOW',

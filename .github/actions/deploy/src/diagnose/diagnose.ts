@@ -127,6 +127,9 @@ const VAGUE: ReadonlySet<Diagnosis['code']> = new Set([
   'D_STOPPED',
 ]);
 
+/** Codes whose advice is to wait. They are hidden if the node crashes or has a known fault, which no wait ends. */
+const ASK_FOR_PATIENCE: ReadonlySet<Diagnosis['code']> = new Set(['D_NOT_LISTENING', 'D_STARTING', 'D_STOPPING']);
+
 /**
  * Returns the most likely reason why a node is unhealthy, from the known cluster state and the container's log alone.
  * Returns null if they show no specific cause.
@@ -145,11 +148,13 @@ export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string):
 function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const { node } = evidence;
   if (wasNodeNeverDeployed(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
-  const found = KNOWN_CAUSES.flatMap(({ code, recognise, cause, todo }): Diagnosis[] => {
+  const matching = KNOWN_CAUSES.flatMap(({ code, recognise, cause, todo }): Diagnosis[] => {
     const seen = recognise(evidence);
     if (seen === null) return [];
     return [{ node: node.key, code, seen, cause, todo: typeof todo === 'string' ? todo : todo(evidence) }];
   });
+  const isBroken = matching.some(({ code }) => code === 'D_CRASHES' || !(VAGUE.has(code) || CONSEQUENCES.has(code)));
+  const found = isBroken ? matching.filter(({ code }) => !ASK_FOR_PATIENCE.has(code)) : matching;
   const own = found.filter(({ code }) => !CONSEQUENCES.has(code)).slice(0, PER_NODE);
   // A node that is stopped waits for nobody.
   if (containerStoppedSymptom(evidence) !== null) return own;
@@ -178,7 +183,7 @@ function unknownCause({ node, error, log }: NodeEvidence): Diagnosis {
     code: 'D_UNKNOWN',
     seen: [row, containerText(node), line].filter(part => part !== '').join('; '),
     cause: 'The cause is unknown: its row, container and log match none of the known causes.',
-    todo: 'Fetch its logs (`logs`) and look for the first ERROR.',
+    todo: 'Fetch its logs (`logs`), and read them from the end.',
   };
 }
 

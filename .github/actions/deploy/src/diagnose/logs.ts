@@ -58,10 +58,10 @@ const SEVERE = /^\S+ \S+ (?:ERROR|FATAL) |^[EF]\d{4,8} /;
 /** Matches a stack frame of Java or of a BE. */
 const FRAME = /^\s+(?:at |\.\.\. \d+ more|@ +0x)/;
 /**
- * Matches errors that do no harm: a BE logs one step of a normal stop as an error, and its start script may fail to
- * raise the limit of open files.
+ * Matches errors that do no harm: a BE logs one step of a normal stop as an error, the start scripts may fail to raise
+ * a limit, and the leader logs the counters of its tablet scheduler (`TStat`), some of which count errors.
  */
-const HARMLESS = /\] (?:BE|CN) exit step \d+: |: ulimit: open files: /;
+const HARMLESS = /\] (?:BE|CN) exit step \d+: |: ulimit: (?:open files|max user processes): |^TStat /;
 /**
  * Matches the log lines of our entrypoint scripts. All but the usual ones (`AS_USUAL`) say why a node did not start.
  */
@@ -79,12 +79,21 @@ function isErrorLine(line: string): boolean {
   return LEVELLED.test(line) ? SEVERE.test(line) : !FRAME.test(line) && COMPLAINT.test(line);
 }
 
+/** Matches the line with which an entrypoint script hands over to StarRocks, once for each start. */
+const LAUNCH = /-entrypoint: (?:founding|joining|starting) /;
+
+/** Returns the lines of the last two starts: the newest may only just have begun, and older ones explain nothing. */
+function lastTwoStarts(lines: readonly string[]): string[] {
+  const launches = lines.flatMap((line, at) => (LAUNCH.test(line) ? [at] : []));
+  return lines.slice(launches.at(-2) ?? 0);
+}
+
 /**
  * Splits a log into the node's start attempts, and returns the lines of the last attempt that logged an error. If none
  * did, returns the last attempt in which StarRocks itself wrote something, because the newest may only just have begun.
  */
 function lastTrouble(text: string): string[] {
-  const lines = linesSinceLastSuccessfulStart(cleanLogLines(text));
+  const lines = lastTwoStarts(linesSinceLastSuccessfulStart(cleanLogLines(text)));
   const begins = lines.flatMap((line, at) => (BEGINS.test(line) && !BEGINS.test(lines[at - 1] ?? '') ? [at] : []));
   const starts = [...new Set([0, ...begins])].map((from, at, all) => lines.slice(from, all[at + 1]));
   const failed = starts.findLast(start => start.some(isErrorLine));
