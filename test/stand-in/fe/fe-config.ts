@@ -35,6 +35,7 @@ const known: Readonly<Record<string, Key>> = {
     alias: 'ignore_unknown_log_id',
   },
   metadata_ignore_unknown_subtype: { type: 'boolean', value: 'false', mutable: true },
+  qe_max_connection: { type: 'int', value: '4096' },
   query_port: { type: 'int', value: '9030' },
   rpc_port: { type: 'int', value: '9020' },
   run_mode: { type: 'String', value: 'shared_nothing' },

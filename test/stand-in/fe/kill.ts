@@ -6,7 +6,7 @@ const waiting = new Map<number, AbortController>();
 const open = new Set<number>();
 
 /** The connections of this FE, which alone knows them (ConnectScheduler). */
-export const connections: Pick<Set<number>, 'add' | 'delete'> = open;
+export const connections: Pick<Set<number>, 'add' | 'delete' | 'size'> = open;
 
 /** Waits in a query of this connection. Throws SqlError if somebody kills the query. */
 export async function waitIn(connection: number, ms: number): Promise<void> {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { createSecureContext, TLSSocket } from 'node:tls';
+import { hostPort } from '#compiler/contract/address.ts';
 import { now, ownZone } from '../process/clock.ts';
 import { listen } from '../wire/json-lines.ts';
 import {
@@ -78,7 +79,6 @@ async function serve(fe: FrontendProcess, socket: Socket, id: number, clients: C
   const user = await logIn(fe, stream, id, socket.localAddress ?? '');
   if (user === null) return stream.end();
   const client = `${socket.remoteAddress}:${socket.remotePort}`;
-  connections.add(id);
   socket.once('close', () => connections.delete(id));
   const variables = { ...fe.replication.state?.variables };
   const session: Session = { fe, user, client, connection: id, time_zone: ownZone, variables };
@@ -119,8 +119,17 @@ async function logIn(fe: FrontendProcess, stream: PacketStream, id: number, aske
     stream.send(Buffer.concat([Buffer.from([0xfe]), Buffer.from(`${plugin}\0`), scramble, Buffer.from([0])]));
     token = (await stream.receive()) ?? Buffer.alloc(0);
   }
+  // The limit comes before the password, and holds for root too (ConnectScheduler.registerConnection).
+  const limit = Number(fe.config.get('qe_max_connection'));
+  if (connections.size >= limit) {
+    const node = hostPort(fe.me.host, fe.config.port('edit_log_port'));
+    const text = `Reach cluster-wide connection limit, qe_max_connection=${limit}, connectionMap.size=${connections.size}, node=${node}`;
+    stream.send(errorPacket(new SqlError(text)));
+    return null;
+  }
   const known = fe.replication.state?.users[user];
   if (known !== undefined && isTokenOf(known.password_hash, token, scramble)) {
+    connections.add(id);
     stream.send(ok);
     return user;
   }

@@ -244,6 +244,32 @@ test('an FE that refuses the password is there all the same', async () => {
   expect(await probeNode('fe', ask('10.88.0.12', one), 9030, options)).toEqual({ known: true, value: true });
 });
 
+const FULL =
+  'Reach cluster-wide connection limit, qe_max_connection=50, connectionMap.size=50, node=10.213.160.11:9010';
+
+test.each([
+  [FULL, 'connection-limit', true],
+  ['Reach user-level(qualifiedUser: root) connection limit, currentUserMaxConn=1024', 'connection-limit', true],
+  ['Could not determine master from helpers', 'other', false],
+])('the error "%s" is an answer of the FE, and is kept', async (text, kind, value) => {
+  const one = await fe(() => ({ error: `${text}.` }));
+  const answer = await probeNode('fe', ask('10.88.0.12', one), 9030, options);
+  expect(answer).toEqual({ known: true, value, error: { kind, text } });
+});
+
+test.each([
+  ['{"can_read":"true","role":"FOLLOWER"}', 'FOLLOWER'],
+  ['{"can_read":"true","role":"UNKNOWN"}', undefined],
+])('an FE at its connection limit is asked for its role over HTTP: %s', async (body, role) => {
+  const desired = cluster([{}]);
+  const [sql, http] = [await fe(() => ({ error: FULL })), await be(200, body, '/api/show_meta_info?action=SHOW_HA')];
+  const route = (at: string) => to(at, (_host, port) => dial((port === desired.fe_ports.query_port ? sql : http).port));
+  const live = new LiveCluster(desired, { ask: route, lookUp: async () => undefined }, options, undefined);
+  const { hosts, cluster: rows } = deployed(desired);
+  const answers = await live.probes.probeNodes(desired.hosts, hosts, rows);
+  expect(answers['10.0.0.1/starrocks-fe']?.error).toEqual({ kind: 'connection-limit', text: FULL, role });
+});
+
 test('a closed port is a no', async () => {
   expect(await probeNode('fe', refused, 9030, options)).toEqual({ known: true, value: false });
   expect(await probeNode('be', refused, 8040, options)).toEqual({ known: true, value: false });

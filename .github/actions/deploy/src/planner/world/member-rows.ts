@@ -141,7 +141,7 @@ export const parseStarRocksTime = (time: string): number => Date.parse(`${time.r
  * The node gave no answer within the time limit. That does not prove that it is down: while a machine is off, running
  * FEs accept no session for 40 s (seen). Like every unknown fact, it never permits a stop.
  */
-type TimedOutAnswer = KnownOrUnknown<never> & { readonly known: false; readonly slow: true };
+type TimedOutAnswer = { readonly known: false; readonly reason: string; readonly slow: true };
 
 export const timedOutAnswer = (limitMs: number): TimedOutAnswer => ({
   known: false,

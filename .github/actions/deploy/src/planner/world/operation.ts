@@ -83,7 +83,15 @@ export function worldAfterOperation(operation: Operation, desired: ClusterJson, 
   // and an empty blacklist.
   const { [stopped.host]: _, ...switches } = changed.switches;
   const { [stopped.host]: __, ...blacklists } = changed.blacklists ?? {};
-  return { ...changed, switches, ...(changed.blacklists !== undefined && { blacklists }) };
+  const answers = withoutErrorAnswer(changed.answers, nodeKey(stopped.host, stopped.service));
+  return { ...changed, answers, switches, ...(changed.blacklists !== undefined && { blacklists }) };
+}
+
+/** Forgets the error with which an FE has answered: its connections end with its process. */
+function withoutErrorAnswer(answers: World['answers'], key: string): World['answers'] {
+  if (answers[key]?.error === undefined) return answers;
+  const { error: _, ...answer } = answers[key];
+  return { ...answers, [key]: answer };
 }
 
 /** Returns the world after all operations and the cluster's reaction. Updates `memory` as a live run would. */

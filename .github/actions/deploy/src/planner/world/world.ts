@@ -51,7 +51,7 @@ export interface World {
   /** Settings with which BEs have written data that the declared release cannot read. */
   readonly one_way?: readonly string[];
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
-  readonly answers: Readonly<Record<string, KnownOrUnknown<boolean>>>;
+  readonly answers: Readonly<Record<string, NodeAnswer>>;
   /** The balancing settings of each FE that answers, by address. Observed only until a release change restores them. */
   readonly switches: Readonly<Record<string, UpgradeSettings>>;
   /** The BE and compute node blacklist of each FE that answers, by the FE's address. Absent if none was read. */
@@ -60,6 +60,22 @@ export interface World {
   readonly blacklist_denied?: true;
   /** Tables with one or two replicas, as `database.table`. Observed only if a BE may have to stop. */
   readonly low_replica_tables?: KnownOrUnknown<readonly string[]>;
+}
+
+/** Whether a node does its work. With an `error`, the node runs even if it does not. */
+export type NodeAnswer = KnownOrUnknown<boolean> & { readonly error?: ErrorAnswer };
+
+/** The error with which an FE has answered a login or `SELECT 1`. */
+export interface ErrorAnswer {
+  /**
+   * `connection-limit`: the FE takes no further connection, in all or of this user. It still votes and serves its open
+   * sessions, so its `NodeAnswer` is true. With any `other` error, that is false.
+   */
+  readonly kind: 'connection-limit' | 'other';
+  /** StarRocks' own words, on one line and without a final full stop. */
+  readonly text: string;
+  /** The role that an FE at its connection limit names over HTTP; absent if it names none, as when it has no leader. */
+  readonly role?: FrontendRow['role'];
 }
 
 /** A row of SHOW BACKEND BLACKLIST or SHOW COMPUTE NODE BLACKLIST. */
@@ -149,6 +165,14 @@ export function isNodeResponding(answers: World['answers'], key: string): boolea
   const answer = answers[key];
   return answer?.known === true && answer.value;
 }
+
+/** Returns the error with which the node with this `nodeKey` has answered; null if there is none. */
+export const errorAnswerOf = ({ answers }: Pick<World, 'answers'>, key: string): ErrorAnswer | null =>
+  answers[key]?.error ?? null;
+
+/** Whether the FE with this `nodeKey` works, but takes no further connection. */
+export const isAtConnectionLimit = (world: Pick<World, 'answers'>, key: string): boolean =>
+  errorAnswerOf(world, key)?.kind === 'connection-limit';
 
 /** Returns the container of the node with this `nodeKey`; undefined if its machine did not answer or has none. */
 export function findNodeContainer(hosts: World['hosts'], key: string): Container | undefined {

@@ -4,7 +4,7 @@ import { withDeadline } from '../../base/async-limits.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 import { type SqlRow, unreadableAnswerError } from './rows.ts';
 import { isSingleStatement } from './split-statements.ts';
-import { classifySqlError, SqlFailure } from './sql-failure.ts';
+import { classifySqlError, SqlFailure, STARROCKS_ANSWERS } from './sql-failure.ts';
 
 export interface SqlCredentials {
   readonly user: string;
@@ -49,7 +49,7 @@ interface ErrorContext {
 function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure {
   const message = redactText(error.message, secrets);
   return 'sqlMessage' in error
-    ? new SqlFailure(classifySqlError(error.message), `StarRocks answers: ${message}`, user)
+    ? new SqlFailure(classifySqlError(error.message), `${STARROCKS_ANSWERS}${message}`, user)
     : new SqlFailure('closed', `The connection to the FE ended: ${message}`);
 }
 

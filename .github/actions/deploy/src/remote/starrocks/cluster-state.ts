@@ -10,6 +10,7 @@ import {
   type ClusterStatusRows,
   type KnownOrUnknown,
   knownValue,
+  type NodeAnswer,
   unknownWithReason,
 } from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/tcp.ts';
@@ -22,7 +23,7 @@ import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { parseTabletCounts, type TabletCounts } from './replicas.ts';
 import { addLastTabletReportTime, parseFrontendRows, parseMembersInUtc } from './rows.ts';
 import { type SessionSettings, withOwnVariables } from './session-variables.ts';
-import { errorMessageWithoutPeriod, SqlFailure } from './sql-failure.ts';
+import { bareStarRocksErrorText, errorMessageWithoutPeriod, isErrorOfStarRocks, SqlFailure } from './sql-failure.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */
 export interface MachineRoute {
@@ -141,14 +142,14 @@ const HEALTH_PATHS = {
 /**
  * Checks whether a node responds: with `SELECT 1` for an FE or a proxy in front of FEs, and with a GET of
  * `HEALTH_PATHS` for all others. Returns false if the port is closed, and unknown after a timeout or if the machine
- * cannot be reached. An FE that has lost its leader still responds, so this says nothing about the majority.
+ * cannot be reached. An error of StarRocks is part of the result. An FE that has lost its leader still responds, so this says nothing about the majority.
  */
 export async function probeNode(
   kind: 'fe' | AuxiliaryServiceKind | keyof typeof HEALTH_PATHS,
   ask: MachineRoute,
   port: number,
   options: NodeQueryOptions,
-): Promise<KnownOrUnknown<boolean>> {
+): Promise<NodeAnswer> {
   try {
     return knownValue(
       await withStreamsToNodePort(ask, port, options, connect =>
@@ -161,8 +162,13 @@ export async function probeNode(
     if (error instanceof SshRouteError)
       return unknownWithReason(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
     if (error instanceof SqlFailure && error.fault === 'timeout') return timedOutAnswer(options.timeoutMs);
-    return knownValue(false);
+    return isErrorOfStarRocks(error) ? answerWithError(error) : knownValue(false);
   }
+}
+
+function answerWithError({ fault, message }: SqlFailure): NodeAnswer {
+  const kind = fault === 'connection-limit' ? fault : 'other';
+  return { known: true, value: kind === 'connection-limit', error: { kind, text: bareStarRocksErrorText(message) } };
 }
 
 /**

@@ -6,6 +6,8 @@ export type SqlFailureKind =
   | 'access-denied'
   /** The FE takes TLS only. */
   | 'plain-text'
+  /** The FE has `qe_max_connection` connections, or the user has `max_user_connections` there. Root is not exempt. */
+  | 'connection-limit'
   | 'no-privilege'
   | 'already-exists'
   | 'does-not-exist'
@@ -30,6 +32,7 @@ export type SqlFailureKind =
 const FAULT_PATTERNS: readonly (readonly [SqlFailureKind, RegExp])[] = [
   ['access-denied', /access denied for user/i],
   ['plain-text', /insecure transport/i],
+  ['connection-limit', /\bReach (?:cluster-wide|user-level\b.*) connection limit/],
   ['no-privilege', /access denied|\bprivilege/i],
   ['busy', /failed to acquire globalstatemgr lock|frontend name already exists/i],
   ['already-exists', /already exists?\b/i],
@@ -57,6 +60,10 @@ const ADVICE_BY_FAULT: Record<SqlFailureKind, Pick<Problem, 'code' | 'hint'>> = 
     hint: 'Check the StarRocks password that this run was given.',
   },
   'plain-text': { code: 'E_SQL_REFUSED', hint: 'Check `ssl_force_secure_transport` in fe.conf.' },
+  'connection-limit': {
+    code: 'E_SQL_REFUSED',
+    hint: 'Close connections of clients, or run `npm run status`: it says how to free an FE.',
+  },
   'no-privilege': {
     code: 'E_SQL_PRIVILEGE',
     hint: 'Run as root: ',
@@ -130,6 +137,13 @@ export const errorMessageWithoutPeriod = (error: unknown): string =>
 /** Returns the first line of `errorMessageWithoutPeriod`, for a report that has one line for each failure. */
 export const errorHeadline = (error: unknown): string =>
   errorMessageWithoutPeriod(error).replace(/\.?\s*[\r\n].*/s, '');
+
+/** Begins the message of each `SqlFailure` that quotes an error of StarRocks. */
+export const STARROCKS_ANSWERS = 'StarRocks answers: ';
+
+/** Whether StarRocks itself has sent this error, so that its FE runs. */
+export const isErrorOfStarRocks = (error: unknown): error is SqlFailure =>
+  error instanceof SqlFailure && error.message.startsWith(STARROCKS_ANSWERS);
 
 /**
  * Reduces an error message to StarRocks' own text, on one line and without final full stops, for use inside a sentence.

@@ -2,6 +2,7 @@ import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.t
 import { allBackends, readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { deployMarkerOfOtherCluster } from '../../../planner/world/unmatched-members.ts';
 import {
+  isAtConnectionLimit,
   isNodeResponding,
   type KnownOrUnknown,
   knownValue,
@@ -69,9 +70,10 @@ export class ClusterAccess {
       ({ host, row, answers }) => !host.maintenance && row?.alive === true && answers === null,
     );
     if (silent !== undefined) return unknownWithReason(`${silent.key} does not answer`);
-    const ask = this.frontends().find(({ address }) =>
-      isNodeResponding(world.answers, nodeKey(address, 'starrocks-fe')),
-    );
+    const ask = this.frontends().find(({ address }) => {
+      const key = nodeKey(address, 'starrocks-fe');
+      return isNodeResponding(world.answers, key) && !isAtConnectionLimit(world, key);
+    });
     return ask === undefined ? unknownWithReason('no FE answers') : knownValue(ask);
   }
 }

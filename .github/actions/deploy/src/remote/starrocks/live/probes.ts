@@ -6,12 +6,14 @@ import {
   isBackendAt,
   type KnownOrUnknown,
   knownValue,
+  type NodeAnswer,
   nodeKey,
   reachedMachines,
   type World,
 } from '../../../planner/world/world.ts';
 import { isPortClosed } from '../../ssh/tcp.ts';
 import { type MachineRoute, probeNode } from '../cluster-state.ts';
+import { readOwnRole } from '../fe-role.ts';
 import type { FeConnectionSettings } from '../login.ts';
 import { connectToFirstReachable } from '../retry.ts';
 import { checkStorage } from '../storage-check.ts';
@@ -74,10 +76,18 @@ export class LiveProbes {
         const answer = isThere
           ? await gate.run(() => probeNode(kind, ask, port, this.#access.options))
           : knownValue(false);
-        return [nodeKey(host.address, name), answer] as const;
+        return [nodeKey(host.address, name), kind === 'fe' ? await this.#withRole(ask, answer) : answer] as const;
       });
     });
     return Object.fromEntries(await Promise.all(found));
+  }
+
+  /** Adds the role of an FE at its connection limit. If all FEs are, nothing else tells whether one leads. */
+  async #withRole(fe: MachineRoute, answer: NodeAnswer): Promise<NodeAnswer> {
+    const { error } = answer;
+    if (error?.kind !== 'connection-limit') return answer;
+    const role = await readOwnRole(fe, this.#access.options);
+    return role === null ? answer : { ...answer, error: { ...error, role } };
   }
 
   /**
