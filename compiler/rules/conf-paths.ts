@@ -3,7 +3,7 @@ import { splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import { isFeDefault } from '../releases/known-settings.ts';
 import type { ConfLines } from '../schema/settings.ts';
-import { textValue } from '../source/node.ts';
+import { type Located, textValue } from '../source/node.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
 import { containerConfFolder, containerFiles, isAllowedFileMount } from './container-files.ts';
 import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
@@ -34,7 +34,7 @@ export const checkJavaPaths = (draft: UnvalidatedCluster): ClusterYamlFinding[] 
       const isThere = containerPathTest(host[`${kind}_files`], kind);
       const paths = splitJavaOptions(written.value).flatMap(option => readByJava.exec(option)?.[1] ?? []);
       const missing = [...new Set(paths)].filter(path => !isThere(path));
-      if (missing.length === 0) return [];
+      if (missing.length === 0) return checkHeapDumpPath(written, kind, isThere);
       const entries = missing.map(path => entryFor(path, kind));
       const message = `\`${kind}_java_options\` names ${missing.map(path => `\`${path}\``).join(' and ')}, which the container does not have.`;
       const hint = entries.includes(undefined)
@@ -43,6 +43,22 @@ export const checkJavaPaths = (draft: UnvalidatedCluster): ClusterYamlFinding[] 
       return [{ code: 'W_CONF_PATH', at: written.at, message, hint }];
     }),
   );
+
+/** Warns of a heap dump that would be lost: the JVM creates no folder, and the container's own disk does not last. */
+function checkHeapDumpPath(
+  written: Located<string>,
+  kind: Kind,
+  isThere: (path: string) => boolean,
+): ClusterYamlFinding[] {
+  const option = splitJavaOptions(written.value).findLast(one => one.startsWith(HEAP_DUMP_OPTION));
+  const path = option?.slice(HEAP_DUMP_OPTION.length) ?? '';
+  if (!path.startsWith('/') || isThere(path)) return [];
+  const message = `The container has no folder of the machine for \`${path}\`, so a heap dump would be lost.`;
+  const hint = `Write \`${HEAP_DUMP_OPTION}${starRocksHome(kind)}/log\`: the dump then lies beside the logs on the machine.`;
+  return [{ code: 'W_CONF_PATH', at: written.at, message, hint }];
+}
+
+const HEAP_DUMP_OPTION = '-XX:HeapDumpPath=';
 
 /** Matches options that name a file for the JVM to read, but not logs or folders that it writes. */
 const readByJava =

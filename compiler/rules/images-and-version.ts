@@ -213,10 +213,24 @@ function checkReference({ value, at }: Located<string>, release: string): Cluste
   return [];
 }
 
+/** Matches `starrocks/allin1-ubuntu` and `allin1-ubi`, also in a mirror. Their programs are in /data/deploy/starrocks. */
+const ALL_IN_ONE = /(^|\/)allin1-(ubuntu|ubi)[:@]/;
+
 function checkImage(image: Located<string>, version: string | undefined): ClusterYamlFinding[] {
   const malformed = checkReference(image, version ?? RECOMMENDED_RELEASE);
   if (malformed.length > 0) return malformed;
   const { value, at } = image;
+  if (ALL_IN_ONE.test(value)) {
+    return [
+      {
+        code: 'E_IMAGE',
+        at,
+        message:
+          "This is the image of StarRocks' quick start. It has nothing in /opt/starrocks, so no node would start.",
+        hint: 'Delete it. By default, FEs run `starrocks/fe-ubuntu` and BEs `starrocks/be-ubuntu`.',
+      },
+    ];
+  }
   const release = /^\d+\.\d+\.\d+(-rc\d+)?/.exec(reference.exec(value)?.groups?.['tag'] ?? '')?.[0];
   const unusable = UNUSABLE_RELEASES.get(release ?? '');
   if (unusable !== undefined && release !== version) {

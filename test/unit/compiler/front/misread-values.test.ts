@@ -34,6 +34,12 @@ describe('a value that would be misread', () => {
       'Write 9223372036854775807 or',
     ],
     ['the id of an image', withLine('images: { fe: 0123456789ab }'), 'Write `name:tag`, or `name@sha256:…`'],
+    [
+      'the image of the quick start',
+      withLine('images: { fe: starrocks/allin1-ubuntu:3.3.18 }'),
+      'Delete it. By default',
+    ],
+    ['the same in a mirror', withLine('images: { be: mirror.internal/allin1-ubi:3.3.18 }'), 'Delete it. By default'],
   ])('is refused: %s', (_name, text, hint) => {
     expect(diagnose(text)).toEqual([expect.stringContaining(` | ${hint}`)]);
   });

@@ -163,6 +163,13 @@ describe('a file that a JVM option names', () => {
     expect(said(`${line}, ${proposed(said(line)[0])}`)).toEqual([]);
   });
 
+  it.each(['fe', 'be'])('is a warning for a heap dump of the %s, until it goes where the hint says', kind => {
+    const [warning = ''] = said(`${kind}_java_options: -XX:HeapDumpPath=/data/dumps/a.hprof`);
+    const proposal = `-XX:HeapDumpPath=/opt/starrocks/${kind}/log`;
+    expect([warning.includes('W_CONF_PATH'), warning.includes(proposal)]).toEqual([true, true]);
+    expect(said(`${kind}_java_options: ${proposal}`)).toEqual([]);
+  });
+
   it.each(['-Djavax.net.ssl.trustStore=/etc/ssl/certs/java/cacerts', '-Dzookeeper.root=/hbase'])(
     'is not %s',
     option => {
