@@ -25,6 +25,20 @@ const told = (all: readonly Step[]) =>
 const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];
 const [first = ''] = hosts;
 
+it.each([
+  ['its conf file', before, '5001'],
+  ['the defaults', new Compiled(''), '5000'],
+])('a trial knows the values of %s, to which it can go back', (_, from, qe_slow_log_ms) => {
+  const statements = steps(meets(after, from)).flatMap(({ operations }) =>
+    operations.flatMap(one => (one.kind === 'sql' ? one.statement : [])),
+  );
+  expect(statements[0]).toMatchObject({
+    trial: true,
+    settings: { qe_slow_log_ms: '3000' },
+    deployed: { qe_slow_log_ms },
+  });
+});
+
 describe('settings that StarRocks takes live', () => {
   it('restart no node, and nothing is left to do then', () => {
     expect(told(steps())).toEqual(hosts.map(host => `set ${host}: qe_slow_log_ms 5001 → 3000`));

@@ -30,7 +30,11 @@ const well = (heartbeat: number, change: Partial<FrontendRow> = {}): NodeHealth 
 });
 
 /** @param health of the node at each look; the first is before the change */
-async function tried(health: (look: number) => NodeHealth, limitMs = 60_000): Promise<number> {
+async function tried(
+  health: (look: number) => NodeHealth,
+  limitMs = 60_000,
+  { deployed = {}, others = [] }: { deployed?: Record<string, string>; others?: readonly FakeFe[] } = {},
+): Promise<number> {
   let looks = 0;
   const node = { host: '10.0.0.1', port: 9010 };
   const setAlone = async (values: Readonly<Record<string, string>>) => {
@@ -44,10 +48,11 @@ async function tried(health: (look: number) => NodeHealth, limitMs = 60_000): Pr
       settings: { qe_slow_log_ms: '1' },
       expects: 'a',
       digest: 'b',
+      deployed,
     },
     {
       access: { connect: fe.connect, user: 'root', password: null, timeoutMs: 20_000, setAlone },
-      otherFes: [],
+      otherFes: others.map(({ connect }) => ({ connect, user: 'root', password: null, timeoutMs: 20_000 })),
       look: async () => health(looks++),
       patience: { limitMs, pauseMs: 1 },
     },
@@ -71,6 +76,32 @@ test.each([
     `starrocks-fe on 10.0.0.1 ${harm} after it got qe_slow_log_ms = 1. It works with its old settings again, and no conf file was changed.`,
     '5000',
   ]);
+});
+
+const failsOnce = (look: number): NodeHealth => (look === 2 ? { ...well(2), answers: false } : well(look));
+
+test.each(['1', '2'])('the value %s of a killed trial is replaced by that of the conf file', async killed => {
+  value = killed;
+  const { message } = await problemOf(tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '5000' } }));
+  expect([message.includes('It works with its old settings again'), value]).toEqual([true, '5000']);
+});
+
+test('the other FEs lose the value of a killed trial too', async () => {
+  value = '1';
+  const other = await fakeFe(sql => (sql.startsWith('ADMIN SHOW') ? [{ Key: 'qe_slow_log_ms', Value: '1' }] : 'ok'));
+  await problemOf(tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '5000' }, others: [other] }));
+  await other.close();
+  expect(other.statements).toContain('ADMIN SET FRONTEND CONFIG ("qe_slow_log_ms" = "5000")');
+});
+
+test('a value set by hand comes back if that of the conf file does harm', async () => {
+  await problemOf(tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '1' } }));
+  expect(value).toBe('5000');
+});
+
+test('no rollback is claimed if the old value is not known', async () => {
+  value = '1';
+  expect((await problemOf(tried(failsOnce))).message).toContain('this run could not set qe_slow_log_ms back');
 });
 
 test('a value that ends the node before it answers is not sent again', async () => {

@@ -49,8 +49,9 @@ export function findLiveSettingChanges(
         return isContainerDigestCurrent(one, all, version, known.get(`${host.address} ${name}`) ?? []);
       };
       // The change is live only if putting the old values back gives exactly the container's digest.
-      if (isOf(digest, after) && isOf(from, withOld(after, before, names)))
-        found[key] = { from, to: digest, path, settings };
+      if (!isOf(digest, after) || !isOf(from, withOld(after, before, names))) continue;
+      const deployed = diffLiveSettings(kind, version, { before: after, after: before, changing });
+      found[key] = { from, to: digest, path, settings, deployed };
     }
   }
   const isForAll = sameOnAllFrontendsPredicate(desired, wanted);

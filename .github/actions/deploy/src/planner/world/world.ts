@@ -95,6 +95,8 @@ export interface LiveSettingChange {
   readonly path: string;
   /** The new value of each changed setting, by name. */
   readonly settings: Readonly<Record<string, string>>;
+  /** Their values by the conf file on the machine, or their defaults. One that no running node can take is left out. */
+  readonly deployed?: Readonly<Record<string, string>>;
 }
 
 /** A setting of a running node that has another value than its declared conf file gives it. */

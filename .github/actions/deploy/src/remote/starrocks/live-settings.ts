@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import type { SetSettingsStatement } from '../../planner/world/by-sql/settings.ts';
 import { type ClusterNode, reportedStartTime } from '../../planner/world/cluster-view.ts';
@@ -227,10 +228,25 @@ export async function applySettingsWithRollback(
   }
   if (harm === null) return;
   trial.progress?.(`it ${harm}, and gets the old values back`);
-  const back = { ...statement, settings: given.before };
-  if (given.bySql)
+  const back = { ...statement, settings: valuesToRestore(statement, given) };
+  // If the FE had a value already, a killed run has sent it, perhaps to all FEs.
+  if (given.bySql || Object.keys(back.settings).some(name => given.before[name] === undefined))
     await Promise.all(trial.otherFes.map(access => nullOnDeployError(applyLiveSettings(access, back, NO_RETRY))));
-  throw harmError(statement, harm, await restoreOldValues(back, trial));
+  const isWell = await restoreOldValues(back, trial);
+  const kept = Object.keys(statement.settings).filter(name => back.settings[name] === undefined);
+  throw harmError(statement, harm, { isWell, kept });
+}
+
+/**
+ * Returns the values that undo a trial. Those of the conf file come first, because a running value may be that of a
+ * killed trial. Where the conf file has the new value too, the trial has replaced one that was set by hand.
+ */
+function valuesToRestore(
+  { settings, deployed = {} }: SetSettingsStatement,
+  { before }: AppliedSettings,
+): SetSettingsStatement['settings'] {
+  const changed = Object.entries(deployed).filter(([name, value]) => value !== settings[name]);
+  return { ...deployed, ...before, ...Object.fromEntries(changed) };
 }
 
 /**
@@ -294,10 +310,20 @@ async function restoreOldValues(back: SetSettingsStatement, trial: SettingsRollb
   return false;
 }
 
-function harmError({ service, node, settings }: SetSettingsStatement, harm: string, isBack: boolean): DeployError {
+/** @param after.kept names of the settings whose old value is not known, so that they were not set back */
+function harmError(
+  { service, node, settings }: SetSettingsStatement,
+  harm: string,
+  { isWell, kept }: { readonly isWell: boolean; readonly kept: readonly string[] },
+): DeployError {
   const values = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
-  const now = isBack ? 'It works with its old settings again' : 'It has not recovered yet';
-  const restart = isBack ? '' : ' Then restart the node if it still fails: its conf file has the old settings.';
+  const works =
+    kept.length === 0
+      ? 'It works with its old settings again'
+      : `It works again, but this run could not set ${joinWithAnd(kept)} back`;
+  const now = isWell ? works : 'It has not recovered yet';
+  const restart =
+    isWell && kept.length === 0 ? '' : ' Then restart the node if it still fails: its conf file has the old settings.';
   return new DeployError({
     code: 'E_SETTING_HARMS',
     host: node.host,

@@ -28,6 +28,8 @@ export interface SetSettingsStatement {
   readonly digest: string;
   /** Set if this node is the first to get these values. The operation then succeeds only if the node stays healthy. */
   readonly trial?: true;
+  /** The values that a failed trial goes back to, as in `LiveSettingChange`. */
+  readonly deployed?: LiveSettingChange['deployed'];
 }
 
 /**
@@ -119,6 +121,7 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
       settings: values,
       expects,
       digest,
+      ...(change?.deployed !== undefined && { deployed: change.deployed }),
     },
     last: [{ kind: 'settle', ...process, digest, path }],
   };
