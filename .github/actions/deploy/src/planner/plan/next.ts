@@ -1,6 +1,7 @@
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { adoptContainers, refuseAdoptingMismatchedContainers } from '../rules/adopt.ts';
 import { unblacklistAfterFailure, unblacklistHealthyBackends } from '../rules/blacklist.ts';
+import { restartOneFullFrontend } from '../rules/full-frontends.ts';
 import {
   addBackends,
   addNodes,
@@ -122,6 +123,7 @@ const CONVERGE: readonly Rule[] = [
   bootstrapNewCluster,
   refuseIfMetadataMajorityLost,
   coldStartFollowers,
+  restartOneFullFrontend,
   awaitLeader,
   // Rules that need a leader.
   unblacklistHealthyBackends,
@@ -180,7 +182,14 @@ const CONVERGE: readonly Rule[] = [
 /** Each repair command does only its own task, and nothing else that a deploy would do. */
 const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   converge: CONVERGE,
-  restart: [refuseUnsafe, awaitLeader, unblacklistHealthyBackends, awaitStartedNodes, restartSelectedNodes],
+  restart: [
+    refuseUnsafe,
+    restartOneFullFrontend,
+    awaitLeader,
+    unblacklistHealthyBackends,
+    awaitStartedNodes,
+    restartSelectedNodes,
+  ],
   register: [
     refuseUnsafe,
     awaitLeader,

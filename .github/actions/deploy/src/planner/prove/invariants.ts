@@ -8,6 +8,7 @@ import { isProxyOrMonitoringService, servicePlacementsOf } from '../world/placem
 import { type Step, stepTitle } from '../world/step.ts';
 import {
   type BackendRow,
+  errorAnswerOf,
   type FeData,
   type FrontendRow,
   findReachedMachine,
@@ -37,6 +38,7 @@ export function invariantViolations(
   const taken = desired.allow_outage ? steps.filter(step => step.outage === null) : steps;
   return [
     ...quorumLost(desired, truth, taken),
+    ...quorumLostWithoutRows(desired, truth, taken),
     ...replicasLost(desired, truth, taken),
     ...computeLost(desired, truth, taken),
     ...joinTogether(desired, truth, steps),
@@ -117,6 +119,21 @@ function quorumLost(desired: ClusterJson, truth: SimulatedClusterState, steps: r
   const left = up.filter(row => !stops.has(nodeKey(row.host, 'starrocks-fe'))).length;
   const needed = majority(voters.length);
   if (left === up.length || up.length < needed || left >= needed) return [];
+  return [`the majority of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
+}
+
+/** Like `quorumLost`, for FEs that lead and follow but show no rows, because they have no free connection. */
+function quorumLostWithoutRows(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
+  const { world } = truth;
+  if (world.cluster.known) return [];
+  const voters = servicePlacementsOf(desired.hosts).frontends.filter(({ host }) => {
+    const fe = (findReachedMachine(world.hosts, host.address) ?? truth.away[host.address])?.fe;
+    return fe === undefined || fe.role === 'FOLLOWER';
+  });
+  const up = voters.filter(({ key }) => errorAnswerOf(world, key)?.role !== undefined);
+  const stops = nodesTakenDown(desired, truth, operationsOf(steps));
+  const [left, needed] = [up.filter(({ key }) => !stops.has(key)).length, majority(voters.length)];
+  if (left === up.length || left >= needed) return [];
   return [`the majority of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
 }
 

@@ -13,6 +13,7 @@ import {
   type FeData,
   type FrontendRow,
   hasMetadataOfDroppedFe,
+  isAtConnectionLimit,
   isBackendAt,
   isNodeResponding,
   type KnownOrUnknown,
@@ -352,7 +353,7 @@ function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'se
  * Simulates an election, which needs a majority of the followers that have metadata. If no FE has metadata, the first
  * FE (`master_host`) creates the cluster and leads it alone.
  */
-function electLeader(desired: ClusterJson, { cluster }: World, machines: MachinesByAddress): World['cluster'] {
+function electLeader(desired: ClusterJson, { cluster, answers }: World, machines: MachinesByAddress): World['cluster'] {
   if (cluster.known) return cluster;
   const fes = desired.hosts.flatMap(host => (host.fe === null ? [] : [{ host, fe: host.fe }]));
   const feData = (address: string): FeData | undefined => machines.get(address)?.fe;
@@ -370,6 +371,9 @@ function electLeader(desired: ClusterJson, { cluster }: World, machines: Machine
   const running = voters.filter(({ host }) => isRunning(machines.get(host.address), 'starrocks-fe'));
   const leader = running[0]?.host.address;
   if (leader === undefined || running.length < majority(voters.length)) return cluster;
+  // Nobody can read the rows until an FE has a free connection.
+  const asked = electing.filter(({ host }) => isRunning(machines.get(host.address), 'starrocks-fe'));
+  if (asked.every(({ host, fe }) => isAtConnectionLimit({ answers }, nodeKey(host.address, fe.name)))) return cluster;
   const id = feData(leader)?.cluster_id ?? 'new';
   const frontends = electing.map((one): FrontendRow => {
     const { host, fe } = one;

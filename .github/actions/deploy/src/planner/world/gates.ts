@@ -18,6 +18,7 @@ import {
 } from './cluster-view.ts';
 import { isVoter } from './member-rows.ts';
 import { movedBackends } from './moved-machines.ts';
+import { followersByRole } from './quorum-by-roles.ts';
 import { type BackendRow, type FrontendRow, hasMetadataOfDroppedFe } from './world.ts';
 
 interface OneNode {
@@ -40,6 +41,13 @@ const gates = {
   'nothing-founded': gate<{ readonly founder: string }>(whyFoundingIsForbidden),
   /** Without this FE, the followers that are up are still a majority. */
   'quorum-without': gate<OneNode>(quorumWithout),
+  /** Like `quorum-without`, while no FE has a free connection: by the roles that the FEs name over HTTP. */
+  'quorum-by-roles': gate<{ readonly address: string }>((v, { address }) => {
+    const { all, inTouch, leaders } = followersByRole(v);
+    if (leaders !== 1) return `${leaders} FEs say that they lead`;
+    const [left, needed] = [inTouch.filter(one => one !== address).length, majority(all.size)];
+    return left >= needed ? null : `${left} of ${all.size} followers would remain, but a majority needs ${needed}`;
+  }),
   /** The cluster has exactly two followers, and both are up. */
   'both-vote': gate<unknown>(v => {
     const voters = votingFrontendRows(v);

@@ -1,0 +1,62 @@
+import {
+  type ClusterView,
+  type FeNode,
+  isContainerRunning,
+  isSelectedAndReachable,
+  needsNewContainerDefinition,
+} from '../world/cluster-view.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
+import { type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { withGracefulExit } from '../world/operation.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { errorAnswerOf, isAtConnectionLimit } from '../world/world.ts';
+import {
+  refuseWithNodeProblem,
+  restartExistingContainer,
+  restartStep,
+  restartWithNewContainerDefinition,
+  runStepsDecisionOrNull,
+} from './rule.ts';
+
+const RESTART_ORDER = ['OBSERVER', 'FOLLOWER', 'LEADER'] as const;
+
+/**
+ * Restarts one FE ahead of its turn if none has a free connection, so that the run can log in there and go on as usual.
+ * Nothing gentler helps: StarRocks keeps no connection for root, counts SQL over HTTP too, and reads
+ * `qe_max_connection` only at its start (ConnectScheduler.java).
+ */
+export function restartOneFullFrontend(v: ClusterView): PlannerDecision | null {
+  if (v.rows !== null || v.frontends.some(({ key }) => v.memory.started[key] !== undefined)) return null;
+  const running = v.frontends.filter(isContainerRunning);
+  if (!running.every(({ key }) => isAtConnectionLimit(v.world, key))) return null;
+  const roleOf = ({ key }: FeNode) => errorAnswerOf(v.world, key)?.role;
+  const due = running.filter(node => isDueToRestart(v, node));
+  const [node] = RESTART_ORDER.flatMap(role => due.filter(one => roleOf(one) === role));
+  if (node === undefined) return null;
+  const gate: SafetyGate = { kind: 'quorum-by-roles', address: node.host.address };
+  const reason = whyGateFails(gate, v);
+  if (reason !== null)
+    return refuseWithNodeProblem(
+      node,
+      'E_GATE',
+      `No FE has a free connection, and the FE on ${node.host.address} cannot be restarted now: ${reason}.`,
+      'Close connections in the clients. Or, with an outage, run `npm run repair -- stop`, and then deploy.',
+    );
+  const roll = v.request.intent === 'restart' ? restartExistingContainer : restartWithNewContainerDefinition(v);
+  const step = restartStep(node, roll, [gate], null);
+  // Without SQL, a leader cannot hand over before it stops.
+  const operations = roleOf(node) === 'LEADER' ? step.operations : withGracefulExit(v, node, step.operations);
+  return runStepsDecisionOrNull('restart an FE, because none has a free connection', [{ ...step, operations }]);
+}
+
+/** Whether this run restarts the FE anyway. Another release, role or data folder has rules that need the leader's rows. */
+function isDueToRestart(v: ClusterView, node: FeNode): boolean {
+  const { container, service, machine } = node;
+  if (v.request.intent === 'restart') return isSelectedAndReachable(node);
+  return (
+    needsNewContainerDefinition(node) &&
+    container?.image === service.image &&
+    machine?.fe.role === service.role.toUpperCase() &&
+    pendingDataMoves(service, machine).length === 0
+  );
+}

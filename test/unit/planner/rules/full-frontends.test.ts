@@ -1,0 +1,84 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { provePlan } from '#deploy/planner/prove/prove.ts';
+import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import type { World } from '#deploy/planner/world/world.ts';
+import { allFull, atConnectionLimit } from '../plan/full-frontends.ts';
+import { cluster, deployed, everything, meets, plannedSteps, prepared, stopped, story } from '../plan/worlds.ts';
+
+const three = cluster([{}, {}, {}]);
+const raised = cluster([1, 2, 3].map(() => ({ fe_conf: 'more connections' })));
+const restart: RunRequest = { hosts: null, service: 'starrocks-fe', intent: 'restart' };
+const restarts = (...hosts: number[]) => hosts.map(host => [`restart starrocks-fe on 10.0.0.${host}`]);
+const refusals = (desired: ClusterJson, world: World, request = restart) =>
+  makePlan(desired, world, request).problems.map(({ code, message }) => `${code} ${message.replace(/.*: /, '')}`);
+
+describe('while no FE has a free connection', () => {
+  const full = allFull(deployed(three));
+
+  it('a restart begins with a follower, and restarts each FE once', () => {
+    expect(story(three, full, restart)).toEqual(restarts(2, 3, 1));
+    expect(makePlan(three, full, restart).waves[0]?.meets.cluster.known).toBe(false);
+    expect(provePlan(three, full, restart, makePlan(three, full, restart)).problem).toBeNull();
+  });
+
+  it('a deploy that changes the FEs gets through', () => {
+    const world = meets(raised, full);
+    expect(story(raised, world)).toEqual([prepared(1, 2, 3), ...restarts(2, 3, 1)]);
+    expect(provePlan(raised, world, everything, makePlan(raised, world, everything)).problem).toBeNull();
+  });
+
+  it('an observer goes first, and the leader only if it alone is chosen', () => {
+    const four = cluster([{}, {}, {}, { fe: 'observer' }]);
+    expect(story(four, allFull(deployed(four)), restart)[0]).toEqual(restarts(4)[0]);
+    expect(story(three, full, { ...restart, hosts: new Set(['10.0.0.1']) })).toEqual(restarts(1));
+  });
+
+  it('no FE restarts that the run would not restart anyway', () => {
+    expect(story(three, full)).toEqual([]);
+    expect(story(three, full, { ...restart, service: 'starrocks-be' })).toEqual([]);
+  });
+
+  it('no FE gets another release ahead of its turn', () => {
+    const newer = cluster([{}, {}, {}], { version: '3.3.19' });
+    expect(plannedSteps(newer, meets(newer, full)).filter(({ action }) => action !== 'prepare')).toEqual([]);
+  });
+
+  it.each([
+    ['is stopped', stopped(full, '10.0.0.3', 'starrocks-fe')],
+    ['has lost touch with the leader', atConnectionLimit(full, '10.0.0.3', undefined)],
+  ])('no FE restarts if another follower %s', (_, world) => {
+    expect(refusals(three, world)).toEqual(['E_GATE 1 of 3 followers would remain, but a majority needs 2.']);
+    const step = plannedSteps(three, full, restart).slice(0, 1);
+    expect(invariantViolations(three, { world, away: {} }, step)).toEqual([expect.stringMatching(/majority/)]);
+  });
+
+  it('no FE restarts while two say that they lead', () => {
+    expect(refusals(three, atConnectionLimit(full, '10.0.0.3', 'LEADER'))).toEqual([
+      'E_GATE 2 FEs say that they lead.',
+    ]);
+  });
+
+  it('the only FE does not restart, and the refusal names a way out that needs no login', () => {
+    const one = cluster([{}]);
+    const world = allFull(deployed(one));
+    expect(makePlan(one, world, restart).problems).toMatchObject([
+      { code: 'E_GATE', hint: expect.stringContaining('repair -- stop') },
+    ]);
+    const stop = makePlan(one, world, { ...everything, intent: 'stop' });
+    expect(story(one, stop.end).flat()).toEqual(['start starrocks-fe on 10.0.0.1', 'start starrocks-be on 10.0.0.1']);
+  });
+
+  it('the next run waits for the FE that a killed run has restarted', () => {
+    const starting = { ...full, answers: { ...full.answers, '10.0.0.2/starrocks-fe': { known: true, value: false } } };
+    const { waves, problems, waits } = makePlan(three, starting as World, restart);
+    expect([waits, problems, waves[0]?.meets.cluster.known]).toEqual([true, [], true]);
+  });
+});
+
+it('FEs without a free connection count for the majority while the leader hears them', () => {
+  const world = atConnectionLimit(atConnectionLimit(deployed(three), '10.0.0.1', 'LEADER'), '10.0.0.3', 'FOLLOWER');
+  expect(story(three, world, restart)).toEqual(restarts(2, 3, 1));
+});
