@@ -573,6 +573,15 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_OLD_ADDRESS',
     /Feeder thinks it is: 10\.213\.67\.11/,
   ],
+  [
+    'an FE that answers with an error',
+    FE,
+    {
+      answer: { known: true, value: false, error: { kind: 'other', text: 'Could not determine master from helpers' } },
+    },
+    'D_ERROR_ANSWER',
+    /Could not determine master/,
+  ],
   ['a container that somebody stopped', BE, { container: { state: 'exited' } }, 'D_STOPPED', /exited/],
   ['a machine that was never deployed to', BE, { row: null, container: null }, 'D_NOT_DEPLOYED', /no container/],
   ['a start that is not over', FE, { row: {}, container: { health: 'starting' } }, 'D_STARTING', /starting/],

@@ -9,6 +9,7 @@ const TESTS = ['test/e2e/diagnose.lab.test.ts', 'test/e2e/diagnose.sandbox.test.
 /** Why no test does so for the others; causes.test.ts shows each of them its sign all the same. */
 const notMade: Readonly<Record<string, string>> = {
   D_FE_NOT_READY: 'only a new BE waits for an FE, and a deploy starts it when one is ready',
+  D_ERROR_ANSWER: 'the only error with which the stand-in answers a probe is its connection limit',
   D_IMAGE: 'a deploy pulls each image before it removes a container',
   D_JVM: 'the stand-in is no Java program',
   D_OTHER_PROCESSOR: 'the stand-in of an image runs on any processor',

@@ -791,6 +791,9 @@ diagnoses:
     D_ENGINE_DISK:
       means: "The disk of Docker is full."
       do: "Free some space there."
+    D_ERROR_ANSWER:
+      means: "The FE runs, but answers with an error."
+      do: "Look for that error in its log."
     D_FE_NOT_READY:
       means: "The BE waits for an FE, and none answers."
       do: "Start the FEs first."

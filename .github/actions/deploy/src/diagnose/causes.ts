@@ -11,6 +11,7 @@ import {
   isContainerRunning,
   isRunningWithLostData,
 } from '../planner/world/cluster-view.ts';
+import { errorAnswerOf } from '../planner/world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
 import {
@@ -462,6 +463,12 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     ),
     cause: 'The BE waits for an FE to register it, and no FE answers.',
     todo: 'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
+  },
+  {
+    code: 'D_ERROR_ANSWER',
+    recognise: ({ v, node }) => errorAnswerOf(v.world, node.key)?.text ?? null,
+    cause: 'The FE runs, but answers with an error.',
+    todo: 'Look for that error in its log (`logs`).',
   },
   {
     code: 'D_STOPPING',

@@ -8,6 +8,8 @@ import { majority } from '../planner/world/gates.ts';
 import { isTimedOutAnswer } from '../planner/world/member-rows.ts';
 import {
   type BackendRow,
+  type ErrorAnswer,
+  errorAnswerOf,
   type FrontendRow,
   type KnownOrUnknown,
   unknownWithReason,
@@ -32,11 +34,18 @@ export interface ClusterMembers
    * if the leader reports them as alive.
    */
   readonly silent?: ReadonlySet<ClusterMemberRow>;
+  /** The FEs that answered with an error. */
+  readonly errors?: ReadonlyMap<ClusterMemberRow, ErrorAnswer>;
 }
 
 export type ClusterMemberRow = FrontendRow | BackendRow;
 
-export function memberState(row: ClusterMemberRow, { silent }: Pick<ClusterMembers, 'silent'>): NodeState {
+export function memberState(
+  row: ClusterMemberRow,
+  { silent, errors }: Pick<ClusterMembers, 'silent' | 'errors'>,
+): NodeState {
+  const error = errors?.get(row);
+  if (error !== undefined) return error.kind === 'connection-limit' ? 'full' : 'failing';
   if (silent?.has(row) === true) return row.alive ? 'slow' : 'unknown';
   return row.alive ? 'up' : 'down';
 }
@@ -137,9 +146,12 @@ export function statesOfConfiguredMachines(
   const isMember = (node: ClusterNode): boolean => v.rows === null || node.row !== null;
   const isLate = (node: ClusterNode): boolean => isTimedOutAnswer(world.answers[node.key]);
   const silent = new Set<ClusterMemberRow>();
+  const errors = new Map<ClusterMemberRow, ErrorAnswer>();
   const asItAnswers = <R extends ClusterMemberRow>(node: ClusterNode, row: R): R => {
     const shown = { ...row, alive: node.answers ?? isAliveForLeader(node.row) };
     if (node.row === null ? node.answers === null : shown.alive && isLate(node)) silent.add(shown);
+    const error = errorAnswerOf(world, node.key);
+    if (error !== null) errors.set(shown, error);
     return shown;
   };
   // Without a leader FE, there is no member list. Unreachable machines are then still shown, provided that other nodes
@@ -163,6 +175,7 @@ export function statesOfConfiguredMachines(
     frontends,
     thin_tables,
     silent,
+    errors,
     backends: nodes.filter(({ node }) => !isComputeNode(node)).map(({ row }) => row),
     compute_nodes: nodes.filter(({ node }) => isComputeNode(node)).map(({ row }) => row),
     tablets: v.rows === null ? unknownWithReason('not asked') : tabletHealthOf(v.rows),
@@ -179,9 +192,11 @@ export function impactIfMachineFails(machine: MachineMembers, seen: ClusterMembe
     ...machine.compute_nodes,
   ];
   if (nodes.every(row => memberState(row, seen) === 'down')) return { severity: 'none', why: 'it is down already' };
-  if (nodes.every(({ alive }) => !alive)) return { severity: 'unknown', why: 'not known: no answer' };
-  if (isLeaderUnknown(seen.frontends.map(row => memberState(row, seen))))
-    return { severity: 'unknown', why: 'not known: no FE answers' };
+  if (nodes.every(row => !row.alive && memberState(row, seen) !== 'failing'))
+    return { severity: 'unknown', why: 'not known: no answer' };
+  const frontends = seen.frontends.map(row => memberState(row, seen));
+  if (!seen.led && frontends.includes('full')) return { severity: 'unknown', why: 'not known: no login at an FE' };
+  if (isLeaderUnknown(frontends)) return { severity: 'unknown', why: 'not known: no FE answers' };
   if (!seen.led) return { severity: 'outage', why: 'no FE leads even now' };
   const all = [...effectOnFrontends(machine, seen), ...effectOnBackends(machine, seen)];
   const [worst] = all.sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));

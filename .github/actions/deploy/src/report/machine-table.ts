@@ -17,9 +17,10 @@ export interface MachineFailureImpact {
 
 /**
  * The state of a node. One that did not answer in time is `slow` if the leader FE reports it as alive, and `unknown` if
- * there is no report from a leader.
+ * there is no report from a leader. An FE that answers with an error runs: it is `full` if it has no free connection,
+ * and `failing` with any other error.
  */
-export type NodeState = 'up' | 'slow' | 'unknown' | 'down';
+export type NodeState = 'up' | 'slow' | 'unknown' | 'full' | 'failing' | 'down';
 
 /** How many BEs, or how many CNs, one machine has, and how many of them run. */
 export interface NodeCount {

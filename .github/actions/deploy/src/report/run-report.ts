@@ -103,6 +103,8 @@ export interface RunReport {
   /** A token that limits a later deploy to the steps of this plan; null if nothing was planned. */
   readonly approval: Approval | null;
   readonly outcome: RunOutcome;
+  /** Set if a deploy would take the planned steps, and only then fail with the `problems`. */
+  readonly partial?: true;
   /** The plan in one clause: `restarts 3 FEs (qe_max_connection 4096 → 4097)`; absent if there is nothing to do. */
   readonly headline?: string;
   /** The confirmation question to ask before the run; absent if the command's default question applies. */

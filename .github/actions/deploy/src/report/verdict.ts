@@ -4,7 +4,7 @@ import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { addressRangeText, indexOfAddress } from './addresses.ts';
-import { isLeaderUnknown, type MachineState, nodeCounts } from './machine-table.ts';
+import { isLeaderUnknown, type MachineState, type NodeState, nodeCounts } from './machine-table.ts';
 import { affectedHostsText, noteFromDeviation } from './note.ts';
 import type { HostOutcome, RunOutcome, RunReport } from './run-report.ts';
 
@@ -20,8 +20,8 @@ const HOST_OUTCOME_TEXTS: Record<HostOutcome, string> = {
 export const hostOutcomeText = (outcome: HostOutcome): string => HOST_OUTCOME_TEXTS[outcome];
 
 /** Whether a deploy of this refused plan would still change some hosts before it fails. */
-export const wouldDeploySomeHostsOnly = ({ outcome, hosts }: Pick<RunReport, 'outcome' | 'hosts'>): boolean =>
-  outcome === 'refused' && hosts.some(host => host.outcome === 'planned');
+export const wouldDeploySomeHostsOnly = ({ outcome, partial }: Pick<RunReport, 'outcome' | 'partial'>): boolean =>
+  outcome === 'refused' && partial === true;
 
 /** Whether the problem is that a machine did not answer. Such a problem does not stop the run on other machines. */
 export const isUnreachedHostProblem = ({ step }: Problem): boolean => step === 'connect' || step === 'observe';
@@ -71,7 +71,7 @@ export function runResultSentence(report: RunReport): string {
     case 'changed':
       return others === ''
         ? `${cluster} changed on ${changed} and is as declared. ${capitalize(nodes.text)}`
-        : `${cluster} changed on ${changed}, which are now as declared. ${others}`;
+        : `${cluster} changed on ${changed}${areChangedHostsDone(report) ? ', which are now as declared' : ''}. ${others}`;
     case 'differs': {
       if (VERB_DESCRIPTIONS[mode].kind === 'observe')
         return `${cluster}: ${nodes.text} ${notDeployed(report)}`.trimEnd();
@@ -96,7 +96,8 @@ export function runResultSentence(report: RunReport): string {
 }
 
 function noLeaderText({ frontends, machines = [] }: RunReport): string {
-  if (frontends.length > 0) return '';
+  // An FE without a free connection may lead.
+  if (frontends.length > 0 || machines.some(({ fe }) => fe === 'full')) return '';
   return isLeaderUnknown(machines.map(({ fe }) => fe)) ? 'it is not known whether an FE leads. ' : 'no FE leads. ';
 }
 
@@ -135,15 +136,24 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
   const down = machines?.filter(isDown).map(({ address }) => address) ?? [];
   const where = down.length === 0 || down.length === machines?.length ? '' : `, none on ${addressRangeText(down)}`;
   const all = texts.join(', ').replace(/, ([^,]*)$/, ' and $1');
-  const having = (state: 'slow' | 'unknown'): string[] =>
+  const having = (state: NodeState): string[] =>
     machines
       ?.filter(one => one.fe === state || nodeCounts(one).some(({ silent }) => silent === state))
       .map(({ address }) => address) ?? [];
   // If some nodes are in an unknown state, say "answer" instead of "run", because those nodes may be running too.
   const verb = having('unknown').length > 0 ? 'answer' : 'run';
-  const slow = having('slow').length > 0 ? ` Slow to answer: ${addressRangeText(having('slow'))}.` : '';
-  return { allRun: isWhole && slow === '', text: `${isWhole ? 'all ' : ''}${all} ${verb}${where}.${slow}` };
+  const troubles = TROUBLES.filter(([state]) => having(state).length > 0)
+    .map(([state, title]) => ` ${title}: ${addressRangeText(having(state))}.`)
+    .join('');
+  return { allRun: isWhole && troubles === '', text: `${isWhole ? 'all ' : ''}${all} ${verb}${where}.${troubles}` };
 }
+
+/** The states of nodes that run but do not serve well, with the words that introduce their machines. */
+const TROUBLES = [
+  ['slow', 'Slow to answer'],
+  ['full', 'No free connection'],
+  ['failing', 'The FE answers with an error'],
+] as const;
 
 const runsFrontend = ({ fe }: MachineState): boolean => fe !== null && fe !== 'down' && fe !== 'unknown';
 
@@ -170,9 +180,22 @@ function postponedText({ waiting = [] }: RunReport): string {
  * For a run that was limited to some hosts, returns a sentence that names the other hosts that still differ from
  * cluster.yaml; '' if there are none.
  */
-function othersDiffer({ elsewhere = [] }: RunReport): string {
-  if (elsewhere.length === 0) return '';
-  return `Not yet as declared: ${abbreviateList(elsewhere, MAX_NAMED_HOSTS)}. A deploy without --hosts and --service changes them.`;
+function othersDiffer(report: RunReport): string {
+  const { elsewhere = [] } = report;
+  if (elsewhere.length > 0)
+    return `Not yet as declared: ${abbreviateList(elsewhere, MAX_NAMED_HOSTS)}. A deploy without --hosts and --service changes them.`;
+  const nodes = nodesLeftOut(report);
+  return nodes.length === 0 ? '' : `Left out, and not as declared: ${abbreviateList(nodes, MAX_NAMED_HOSTS)}.`;
+}
+
+const nodesLeftOut = ({ findings }: RunReport): string[] => [
+  ...new Set(findings.flatMap(({ node, left_out }) => (left_out === true && node !== null ? [node] : []))),
+];
+
+/** Whether nothing is left on the hosts that the run changed. A run for one service may leave their other services. */
+function areChangedHostsDone(report: RunReport): boolean {
+  const left = [...(report.elsewhere ?? []), ...nodesLeftOut(report)].join(' ');
+  return report.hosts.every(({ outcome, address }) => outcome !== 'applied' || indexOfAddress(left, address) < 0);
 }
 
 const MAX_NAMED_HOSTS = 5;

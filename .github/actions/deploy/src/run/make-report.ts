@@ -19,6 +19,7 @@ import { statesOfConfiguredMachines } from '../report/machine-states.ts';
 import { mergeSentencesAcrossHosts } from '../report/note.ts';
 import { toPlannedStepReport } from '../report/phases.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
+import { isUnreachedHostProblem } from '../report/verdict.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
@@ -55,6 +56,7 @@ export function buildRunReport(
     plan_digest: state.plan?.digest ?? null,
     approval: state.plan === null ? null : approvalForPlan(cluster, state.plan),
     outcome: outcome(options, state),
+    ...(failsAfterSteps(state) && { partial: true }),
     ...(plan !== null && { headline: plan.headline }),
     ...(plan?.from !== undefined && { from_version: plan.from }),
     ...(VERB_DESCRIPTIONS[options.mode].kind === 'observe' &&
@@ -93,6 +95,14 @@ const failed = ({ problems, waiting }: RunState): Problem[] =>
   failuresAmongPostponedChanges(waiting).filter(
     ({ code, host }) => !problems.some(one => one.code === code && one.host === host),
   );
+
+/** Whether the plan has not run, and a deploy would take its steps and only then fail. */
+const failsAfterSteps = (state: RunState): boolean =>
+  state.plan?.problems.length === 0 &&
+  state.plan.waves.length > 0 &&
+  state.records.length === 0 &&
+  state.problems.every(isUnreachedHostProblem) &&
+  failed(state).length > 0;
 
 /** For a run that is limited to some hosts or one service, returns the hosts that still differ from cluster.yaml. */
 function elsewhere({ desired, request }: ReportOptions, { world, plan }: RunState): string[] {

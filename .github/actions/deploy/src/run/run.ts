@@ -1,9 +1,10 @@
 import type { Problem } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
-import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
+import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
+import { demoteDeviationsOfServicesLeftOut } from '../planner/verify/left-out.ts';
 import { verifyCluster } from '../planner/verify/verify.ts';
 import { failuresAmongPostponedChanges } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
@@ -103,7 +104,7 @@ async function carryOut(run: Run): Promise<void> {
       updateRunState(state, { thin_tables: await machines.live.replicas.lowReplicasByDefinition(world) });
   }
   const found = verified(options, state);
-  if (VERB_DESCRIPTIONS[mode].kind === 'change') return updateRunState(state, { findings: found });
+  if (!checksWholeCluster(mode)) return updateRunState(state, { findings: found });
   const { advice, findings } = await run.checkBackups(options, machines);
   updateRunState(state, { advice, findings: [...found, ...findings] });
 }
@@ -127,7 +128,8 @@ async function deploy(run: Run, world: World): Promise<boolean> {
     waiting: plan.waiting,
     problems: omitSideEffectsOfUnreachableHosts(plan.problems, state.problems),
   });
-  if (!mayAct) return VERB_DESCRIPTIONS[mode].watchesDrift === true && !dryRun;
+  if (!mayAct)
+    return VERB_DESCRIPTIONS[mode].watchesDrift === true ? !dryRun : isOutcomeUpToCluster(mode, before, plan);
   if (acts && plan.problems.length === 0) {
     updateRunState(state, { problems: await act(run, before, plan) });
     if (!hasLeader(world) && (await hasDiscoveredMoreHostsToRemove(options, state.world))) {
@@ -141,6 +143,22 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   if (hasFailed && state.records.length === 0) return false;
   // A repair of one node does not check whether the rest of the cluster is as declared.
   return state.plan?.problems.length === 0 && VERB_DESCRIPTIONS[mode].isOneTask !== true;
+}
+
+/** Whether the command watches the cluster with its backups, as opposed to changing it or previewing a change. */
+const checksWholeCluster = (mode: Verb): boolean =>
+  VERB_DESCRIPTIONS[mode].kind === 'observe' || VERB_DESCRIPTIONS[mode].watchesDrift === true;
+
+/**
+ * Whether a preview must verify the cluster, because the run would succeed only if the cluster is well by itself: it
+ * has no steps, or they all wait for a leader that does not answer.
+ */
+function isOutcomeUpToCluster(mode: Verb, world: World, { problems, waves }: Plan): boolean {
+  const { isOneTask, isPreview } = VERB_DESCRIPTIONS[mode];
+  if (problems.length > 0 || isOneTask === true) return false;
+  const changes = waves.filter(({ steps }) => steps.some(({ action }) => action !== 'prepare'));
+  const awaitsLeader = !world.cluster.known && changes.every(({ meets }) => meets.cluster.known);
+  return waves.length === 0 || (isPreview === true && awaitsLeader);
 }
 
 /**
@@ -172,17 +190,23 @@ async function act({ options, machines, clients, state, report }: Run, before: W
 const isLocked = (world: World): boolean =>
   Object.values(world.hosts).some(answer => answer.known && answer.value.lock !== null);
 
-function verified({ desired, mode }: RunOptions, { before, world, records, waiting, problems, plan }: RunState) {
+function verified(
+  { desired, mode, request }: RunOptions,
+  { before, world, records, waiting, problems, plan }: RunState,
+) {
   if (before === null || world === null) return [];
   // Collect the nodes that this run's steps touched. The verification expects all other nodes to be unchanged.
   const named = records.flatMap(({ step: { host, service } }) =>
     host === null || service === null ? [] : [nodeKey(host, service)],
   );
   const steps = VERB_DESCRIPTIONS[mode].kind === 'observe' ? (plan?.waves.flatMap(wave => wave.steps) ?? []) : [];
-  const found = demoteExpectedDeviationsToWarnings(verifyCluster(desired.cluster, before, world, new Set(named)), [
+  const all = demoteExpectedDeviationsToWarnings(verifyCluster(desired.cluster, before, world, new Set(named)), [
     ...waiting,
     ...steps,
   ]);
+  const found = checksWholeCluster(mode)
+    ? all
+    : demoteDeviationsOfServicesLeftOut(all, { desired: desired.cluster, world, request });
   // If the run has problems, drop findings of the kind `unknown`: if the leader cannot be asked, the problems say so
   // already.
   return problems.length === 0 ? found : found.filter(({ kind }) => kind !== 'unknown');

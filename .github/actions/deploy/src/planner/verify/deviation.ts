@@ -43,6 +43,8 @@ export interface Deviation {
   readonly found: string;
   /** One sentence about the next action. */
   readonly hint: string;
+  /** Set if this is only a warning because `--hosts` or `--service` has left the node out of the run. */
+  readonly left_out?: true;
 }
 
 /** Deviations that a pending change would fix. All others mean that a node does not work. */

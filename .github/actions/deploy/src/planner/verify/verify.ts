@@ -2,7 +2,13 @@ import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { CLOCK_FIX, clockOffsetFromFrontends } from '../conditions/clock.ts';
 import { formatFixAdvice } from '../conditions/condition.ts';
-import { type ClusterView, frontendRoleDiffers, readOnlyView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
+import {
+  type ClusterView,
+  frontendRoleDiffers,
+  isNodeDown,
+  readOnlyView,
+  wasNodeNeverDeployed,
+} from '../world/cluster-view.ts';
 import { isTimedOutAnswer, leaderRow, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
 import {
   declaredAndReportedPorts,
@@ -21,9 +27,11 @@ import {
   type BackendRow,
   type BeData,
   type ClusterStatusRows,
+  errorAnswerOf,
   type FrontendRow,
   findNodeContainer,
   findReachedMachine,
+  isAtConnectionLimit,
   isBackendAt,
   nodeKey,
   type World,
@@ -67,7 +75,10 @@ export function verifyCluster(
     return [
       ...withoutLeader(readOnlyView(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
       ...lostDataDeviations(own, after),
-      ...down.filter(({ hint }) => hint === START_HINT || hint === RESUME_REBOOT_HINT),
+      ...down.filter(
+        ({ node, hint }) =>
+          hint === START_HINT || hint === RESUME_REBOOT_HINT || errorAnswerOf(after, node ?? '') !== null,
+      ),
       ...proxyAndMonitoringDeviations(own, after),
     ];
   }
@@ -111,6 +122,10 @@ const withoutOtherClusters = (desired: ClusterJson, { hosts }: World): ClusterJs
  * @param elsewhere some declared machines belong to another cluster, which may be the reason
  */
 function withoutLeader({ frontends, world }: ClusterView, reason: string, elsewhere: boolean): Deviation[] {
+  const full = frontends.filter(({ key }) => isAtConnectionLimit(world, key));
+  const mayLead = full.some(({ key }) => errorAnswerOf(world, key)?.role !== undefined) || !frontends.some(isNodeDown);
+  if (full.length > 0 && mayLead)
+    return [finding('unknown', null, "the leader's rows", 'no FE that takes a login', 'Free a connection first.')];
   if (frontends.some(({ key }) => isTimedOutAnswer(world.answers[key])))
     return [finding('unknown', null, "the leader's rows", reason, 'Look again in a minute: FEs are slow to answer.')];
   if (frontends.some(node => !wasNodeNeverDeployed(node))) {
@@ -369,6 +384,8 @@ function silent(host: CompiledHost, after: World): Deviation[] {
     const answer = after.answers[node];
     if (answer === undefined || (answer.known && answer.value)) return [];
     const expected = 'an answer from the node itself';
+    if (answer.error !== undefined)
+      return [finding('silent', node, 'an answer without an error', `"${answer.error.text}"`, DIAGNOSE_HINT)];
     if (answer.known) return [finding('silent', node, expected, 'none', DIAGNOSE_HINT)];
     const { reason } = answer;
     return isTimedOutAnswer(answer)

@@ -1,0 +1,33 @@
+import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { type RunRequest, readOnlyView, requestIncludesHost, requestIncludesService } from '../world/cluster-view.ts';
+import { memberEndpoint } from '../world/member-rows.ts';
+import { servicePlacementsOf } from '../world/placement.ts';
+import type { World } from '../world/world.ts';
+import type { Deviation } from './deviation.ts';
+
+type Placed = { readonly host: CompiledHost; readonly service: { readonly name: ServiceName } };
+
+/**
+ * Turns errors into warnings if they are about services that the run was not allowed to change. A node that changed
+ * during the run stays an error, because the run may be the cause.
+ */
+export function demoteDeviationsOfServicesLeftOut(
+  all: readonly Deviation[],
+  { desired, world, request }: { readonly desired: ClusterJson; readonly world: World; readonly request: RunRequest },
+): readonly Deviation[] {
+  const isLeftOut = ({ host, service }: Placed): boolean =>
+    !requestIncludesHost(request, host.address) || !requestIncludesService(request, service.name);
+  const v = readOnlyView(desired, world);
+  const nodes = [...v.frontends, ...v.backends, ...v.leavingFrontends, ...v.leavingBackends].filter(isLeftOut);
+  const tools = servicePlacementsOf(desired.hosts).tools.filter(isLeftOut);
+  // A deviation names a node that cluster.yaml no longer has by its address and port.
+  const names = new Set([
+    ...[...nodes, ...tools].map(({ key }) => key),
+    ...nodes.flatMap(({ row }) => (row === null ? [] : [memberEndpoint(row)])),
+  ]);
+  return all.map(one =>
+    one.severity === 'error' && one.kind !== 'changed-although-not-named' && names.has(one.node ?? '')
+      ? { ...one, severity: 'warning', left_out: true }
+      : one,
+  );
+}

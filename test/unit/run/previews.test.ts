@@ -1,0 +1,156 @@
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '#deploy/base/error.ts';
+import type { Verb } from '#deploy/base/verbs.ts';
+import { isPlanRefused } from '#deploy/cli/run-in-terminal.ts';
+import { demoteDeviationsOfServicesLeftOut } from '#deploy/planner/verify/left-out.ts';
+import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { MachineConnections } from '#deploy/remote/machine/connections.ts';
+import type { RunReport } from '#deploy/report/run-report.ts';
+import { failsWorkflowJob, runResultSentence } from '#deploy/report/verdict.ts';
+import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { executeRun } from '#deploy/run/run.ts';
+import type { RunOptions } from '#deploy/run/run-state.ts';
+import { allFull, atConnectionLimit } from '../planner/plan/full-frontends.ts';
+import {
+  cluster,
+  deployed,
+  emptyWorld,
+  everything,
+  meets,
+  stopped,
+  withContainer,
+  withMachine,
+} from '../planner/plan/worlds.ts';
+import { runOptions } from './run-options.ts';
+
+afterEach(() => vi.restoreAllMocks());
+
+const three = cluster([{}, {}, {}]);
+const changed = cluster([1, 2, 3].map(() => ({ fe_conf: 'x' })));
+const running = deployed(three);
+const BE = '10.0.0.2/starrocks-be';
+
+/** Runs a command that observes this world, and gets no further answer from the machines. */
+function run(
+  mode: Verb,
+  world: World,
+  more: Partial<RunOptions> & { readonly of?: ClusterJson } = {},
+): Promise<RunReport> {
+  vi.spyOn(ClusterMachines.prototype, 'connect').mockResolvedValue(world);
+  const unasked = new DeployError({ code: 'E_SSH_TIMEOUT', message: 'No answer.', hint: '' });
+  vi.spyOn(MachineConnections.prototype, 'exec').mockRejectedValue(unasked);
+  return executeRun(runOptions(more.of ?? three, { mode, ...more }), async () => ({ advice: [], findings: [] }));
+}
+
+const leaderless: World = { ...running, cluster: unknownWithReason('no FE leads') };
+const crashing = withContainer(stopped(running, '10.0.0.2', 'starrocks-be'), '10.0.0.2', 'starrocks-be', {
+  state: 'restarting',
+  restarts: 9,
+});
+const text = 'Could not determine master from helpers';
+const failing: World = {
+  ...running,
+  answers: {
+    ...running.answers,
+    '10.0.0.2/starrocks-fe': { known: true, value: false, error: { kind: 'other', text } },
+  },
+};
+
+describe('a plan without steps', () => {
+  it('says that a healthy cluster is as declared', async () => {
+    expect(runResultSentence(await run('plan', running))).toBe('analytics is as declared. All 3 FEs and 3 BEs run.');
+  });
+
+  it.each([
+    ['no FE leads', leaderless],
+    ['no FE has a free connection', allFull(running)],
+    ['a BE is in a crash loop', crashing],
+    ['an FE answers with an error', failing],
+  ])('fails if %s', async (_, world) => {
+    for (const report of [await run('plan', world), await run('deploy', world, { dryRun: true })]) {
+      expect(report.outcome).toBe('failed');
+      expect(runResultSentence(report)).not.toMatch(/as declared|no node is deployed/i);
+    }
+  });
+});
+
+describe('a plan with steps and without the rows of a leader', () => {
+  it('fails if all its steps wait for a leader', async () => {
+    expect((await run('plan', meets(changed, leaderless), { of: changed })).outcome).toBe('failed');
+  });
+
+  it.each([
+    ['founds the cluster', emptyWorld(changed)],
+    ['starts the FEs', [1, 2, 3].reduce((at, host) => stopped(at, `10.0.0.${host}`, 'starrocks-fe'), leaderless)],
+    ['frees connections', allFull(running)],
+  ])('lets a deploy follow that %s', async (_, world) => {
+    const report = await run('plan', meets(changed, world), { of: changed });
+    expect([report.outcome, failsWorkflowJob(report)]).toEqual(['differs', false]);
+  });
+});
+
+describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('%s', mode => {
+  const said = ({ findings, diagnoses }: RunReport): string => JSON.stringify([findings, diagnoses]);
+
+  it.each([
+    ['with', failing],
+    ['without', { ...failing, cluster: leaderless.cluster }],
+  ])('quotes the error of an FE, %s a leader', async (_, world) => {
+    const report = await run(mode, world);
+    expect(said(report)).toContain(text);
+    expect(report.diagnoses).toContainEqual(expect.objectContaining({ code: 'D_ERROR_ANSWER', seen: text }));
+  });
+
+  it('sends nobody to start FEs that only lack a free connection', async () => {
+    expect(said(await run(mode, allFull(running)))).not.toMatch(/Start the follower|D_UNKNOWN|D_QUORUM_LOST/);
+  });
+});
+
+it.each([
+  [failing, 'analytics: all 3 FEs and 3 BEs run. The FE answers with an error: 10.0.0.2.', 'leader failing follower'],
+  [allFull(running), 'analytics: all 3 FEs and 3 BEs run. No free connection: 10.0.0.1–3.', 'full full full'],
+  [atConnectionLimit(running, '10.0.0.1', 'LEADER'), 'No free connection: 10.0.0.1.', 'full follower follower'],
+])('status counts FEs that answer with an error as running (%#)', async (world, sentence, states) => {
+  const report = await run('status', world);
+  expect(report.machines?.map(({ fe }) => fe).join(' ')).toBe(states);
+  expect(runResultSentence({ ...report, outcome: 'failed' })).toContain(sentence);
+});
+
+describe('a limited run', () => {
+  it.each([{ service: 'starrocks-fe' }, { hosts: new Set(['10.0.0.1']) }] as const)(
+    'names a node that it has left out, and does not fail for it (%#)',
+    async limit => {
+      const report = await run('deploy', crashing, { request: { ...everything, ...limit } });
+      expect([report.outcome, runResultSentence(report)]).toEqual([
+        'unchanged',
+        `analytics: nothing to do on the chosen hosts. Left out, and not as declared: ${BE}.`,
+      ]);
+    },
+  );
+
+  it('fails for a node that it has chosen', async () => {
+    const request = { ...everything, service: 'starrocks-be' } as const;
+    expect((await run('deploy', crashing, { request, dryRun: true })).outcome).toBe('failed');
+  });
+
+  it('fails for a node that it has left out if that died meanwhile', () => {
+    const request = { ...everything, service: 'starrocks-fe' } as const;
+    const all = verifyCluster(three, running, crashing, new Set());
+    const found = demoteDeviationsOfServicesLeftOut(all, { desired: three, world: crashing, request });
+    expect(found.filter(({ severity }) => severity === 'error')).toMatchObject([
+      { kind: 'changed-although-not-named', node: BE },
+    ]);
+  });
+});
+
+it('a plan says that a deploy stops a BE without data before it fails, and lets that deploy begin', async () => {
+  const emptied = withMachine(running, '10.0.0.2', machine => ({
+    ...machine,
+    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: 'new' } },
+  }));
+  const report = await run('plan', emptied);
+  expect(runResultSentence(report)).toMatch(/^analytics: stops .*, and then fails on 10\.0\.0\.2: /);
+  expect([report.outcome, failsWorkflowJob(report), isPlanRefused(report)]).toEqual(['refused', false, false]);
+});
