@@ -60,7 +60,7 @@ export default defineConfig({
           include: isProject
             ? ['test/check/**/*.test.ts', 'test/workflows/*.test.ts']
             : ['test/check/generated.test.ts'],
-          exclude: ['**/*.lab.test.ts', LINTERS],
+          exclude: ['**/*.{lab,sandbox}.test.ts', LINTERS],
           testTimeout: 60_000,
           hookTimeout: 60_000,
           // It imports JSON without saying so, which only a bundler takes.
@@ -123,7 +123,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'sandbox',
-          include: ['test/{e2e,faults}/**/*.sandbox.test.ts'],
+          include: ['test/{e2e,faults,workflows}/**/*.sandbox.test.ts'],
           exclude: STORIES,
           testTimeout: 240_000,
           hookTimeout: 240_000,

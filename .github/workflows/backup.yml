@@ -24,10 +24,26 @@ jobs:
         uses: ./.github/actions/deploy # zizmor: ignore[self-repository] Enterprise Server and act know no other form
         with:
           mode: clusters
-  backup:
+  # Each backup replaces the oldest one. Without this job, everybody with write access could replace them all in an hour.
+  approve:
     needs: clusters
+    if: needs.clusters.outputs.clusters != '[]' && (github.event_name != 'schedule' || github.run_attempt != 1)
+    name: approve ${{ matrix.cluster }}
+    strategy:
+      matrix:
+        cluster: ${{ fromJSON(needs.clusters.outputs.clusters) }}
+    runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
+    timeout-minutes: 5
+    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"starrocks{0}-approval","deployment":false}}' || '{{"name":"starrocks{0}-approval"}}', matrix.cluster && format('-{0}', matrix.cluster))) }}
+    permissions: {}
+    outputs:
+      attempt: ${{ github.run_attempt }}
+    steps:
+      - run: echo 'The run was approved.'
+  backup:
+    needs: [clusters, approve]
     # GitHub fails a job for no cluster at all.
-    if: needs.clusters.outputs.clusters != '[]'
+    if: ${{ !cancelled() && needs.clusters.result == 'success' && needs.clusters.outputs.clusters != '[]' }}
     name: backup ${{ matrix.cluster }}
     strategy:
       fail-fast: false
@@ -48,6 +64,8 @@ jobs:
       changed: ${{ steps.backup.outputs.changed }}
       outcome: ${{ steps.backup.outputs.outcome }}
     steps:
+      - if: (github.event_name != 'schedule' || github.run_attempt != 1) && (needs.approve.result != 'success' || needs.approve.outputs.attempt != github.run_attempt)
+        run: echo '::error::This attempt has no approval. Choose "Re-run all jobs".' && exit 1
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           ref: main

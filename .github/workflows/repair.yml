@@ -1,5 +1,8 @@
 # One thing done by hand, through the same observation, gates, lock and report as a deploy. The machines' own lock keeps it
 # apart from a deploy that runs; it does not queue behind one that waits.
+#
+# `plan` is always a dry run, and is all that a verb needs that only looks. Only `repair` can change something, and it never
+# starts without `approve`.
 name: repair
 run-name: ${{ inputs.verb }} by @${{ github.actor }}
 on:
@@ -10,7 +13,7 @@ on:
         type: choice
         required: true
         default: plan
-        options: [plan, deploy, restart, reboot, register, drop, verify, diagnose, logs, stop, start, adopt, unlock, backup, password, destroy]
+        options: [plan, deploy, restart, reboot, register, drop, verify, diagnose, logs, stop, start, adopt, unlock, backup, restore, password, destroy]
       cluster:
         description: Its folder in clusters/; empty for the cluster at the top of the repository
         type: string
@@ -27,6 +30,18 @@ on:
         description: "`reboot`: a shell command for each machine before it reboots, for example apt-get -y upgrade"
         type: string
         default: ''
+      what:
+        description: "`restore`: all, a database, or a table as sales.orders; a dry run without it lists the backups"
+        type: string
+        default: ''
+      from:
+        description: "`restore`: name of the backup; empty for the newest"
+        type: string
+        default: ''
+      databases:
+        description: "`backup`, and `restore` of all: only these, separated by commas"
+        type: string
+        default: ''
       dry-run:
         description: Only show what would be done
         type: boolean
@@ -37,8 +52,67 @@ on:
         required: true
 permissions: {}
 jobs:
-  repair:
+  plan:
     if: github.ref == 'refs/heads/main'
+    runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
+    timeout-minutes: 60
+    # Only github.com knows `deployment`; see deploy-cluster.yml.
+    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"starrocks{0}","deployment":false}}' || '{{"name":"starrocks{0}"}}', inputs.cluster && format('-{0}', inputs.cluster))) }}
+    permissions:
+      contents: read
+    outputs:
+      needs-approval: ${{ steps.plan.outputs.needs-approval }}
+      approval: ${{ steps.plan.outputs.approval }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          ref: main
+          fetch-depth: 0
+          persist-credentials: false
+      - id: plan
+        uses: ./.github/actions/deploy # zizmor: ignore[self-repository] Enterprise Server and act know no other form
+        with:
+          dry-run: true
+          for-approval: ${{ !inputs.dry-run }}
+          mode: ${{ inputs.verb }}
+          cluster-name: ${{ inputs.cluster }}
+          hosts: ${{ inputs.hosts }}
+          service: ${{ inputs.service }}
+          before: ${{ inputs.before }}
+          what: ${{ inputs.what }}
+          from: ${{ inputs.from }}
+          databases: ${{ inputs.databases }}
+          reason: ${{ inputs.reason }}
+          ssh-key: ${{ secrets.SSH_PRIVATE_KEY }}
+          ssh-passphrase: ${{ secrets.SSH_PASSPHRASE }}
+          starrocks-password: ${{ secrets.STARROCKS_PASSWORD }}
+          starrocks-password-new: ${{ secrets.STARROCKS_PASSWORD_NEW }}
+        env:
+          BACKUP_ACCESS_KEY: ${{ secrets.BACKUP_ACCESS_KEY }}
+          BACKUP_SECRET_KEY: ${{ secrets.BACKUP_SECRET_KEY }}
+          RESTORE_ACCESS_KEY: ${{ secrets.RESTORE_ACCESS_KEY }}
+          RESTORE_SECRET_KEY: ${{ secrets.RESTORE_SECRET_KEY }}
+          RESTORE_ENDPOINT: ${{ vars.RESTORE_ENDPOINT }}
+          RESTORE_REGION: ${{ vars.RESTORE_REGION }}
+      - if: always() && steps.plan.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with:
+          name: ${{ inputs.verb }}${{ steps.plan.outputs.needs-approval == 'true' && '-plan' || '' }}-${{ github.run_attempt }}
+          path: ${{ steps.plan.outputs.report }}
+  approve:
+    needs: plan
+    # Not `== 'true'`: GitHub empties an output in which it sees the text of a secret.
+    if: needs.plan.outputs.needs-approval != 'false'
+    runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
+    timeout-minutes: 5
+    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"starrocks{0}-approval","deployment":false}}' || '{{"name":"starrocks{0}-approval"}}', inputs.cluster && format('-{0}', inputs.cluster))) }}
+    permissions: {}
+    outputs:
+      attempt: ${{ github.run_attempt }}
+    steps:
+      - run: echo 'The run was approved.'
+  repair:
+    needs: [plan, approve]
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 350
     environment:
@@ -50,6 +124,9 @@ jobs:
       changed-hosts: ${{ steps.repair.outputs.changed-hosts }}
       outcome: ${{ steps.repair.outputs.outcome }}
     steps:
+      # Everybody with write access can run this job again alone, for 30 days, and GitHub then asks nobody.
+      - if: needs.approve.outputs.attempt != github.run_attempt
+        run: echo '::error::This attempt has no approval. Choose "Re-run all jobs".' && exit 1
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           ref: main
@@ -58,12 +135,16 @@ jobs:
       - id: repair
         uses: ./.github/actions/deploy # zizmor: ignore[self-repository] Enterprise Server and act know no other form
         with:
+          dry-run: ${{ inputs.dry-run }}
+          approved: ${{ needs.plan.outputs.approval || 'lost' }}
           mode: ${{ inputs.verb }}
           cluster-name: ${{ inputs.cluster }}
           hosts: ${{ inputs.hosts }}
           service: ${{ inputs.service }}
           before: ${{ inputs.before }}
-          dry-run: ${{ inputs.dry-run }}
+          what: ${{ inputs.what }}
+          from: ${{ inputs.from }}
+          databases: ${{ inputs.databases }}
           reason: ${{ inputs.reason }}
           ssh-key: ${{ secrets.SSH_PRIVATE_KEY }}
           ssh-passphrase: ${{ secrets.SSH_PASSPHRASE }}
@@ -72,6 +153,10 @@ jobs:
         env:
           BACKUP_ACCESS_KEY: ${{ secrets.BACKUP_ACCESS_KEY }}
           BACKUP_SECRET_KEY: ${{ secrets.BACKUP_SECRET_KEY }}
+          RESTORE_ACCESS_KEY: ${{ secrets.RESTORE_ACCESS_KEY }}
+          RESTORE_SECRET_KEY: ${{ secrets.RESTORE_SECRET_KEY }}
+          RESTORE_ENDPOINT: ${{ vars.RESTORE_ENDPOINT }}
+          RESTORE_REGION: ${{ vars.RESTORE_REGION }}
       - if: always() && steps.repair.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:

@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chmodSync,
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -16,6 +17,7 @@ import { createInterface } from 'node:readline';
 import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { processTable, type RunningProcess } from '../process-table.ts';
+import { program } from '../program.ts';
 import { removeFolder } from '../remove-folder.ts';
 
 /** `.ci/run` installs act, actionlint and zizmor here. */
@@ -90,6 +92,13 @@ const DRAIN_NODE = `process.on('exit', code => {
 `;
 const DRAIN_BASH = `trap '[ $? = 0 ] || sleep 0.3' EXIT\n`;
 
+/** act knows no environments, so the job `approve` waits for a file with the answer of a reviewer. */
+const AWAIT_REVIEWER = `if [ "$GITHUB_JOB" = approve ]; then
+  until [ -s "$ORIGIN/../answer" ]; do sleep 0.1; done
+  grep -q true "$ORIGIN/../answer" || exit 1
+fi
+`;
+
 export interface Ran {
   /** Result of every job of the workflow. */
   readonly jobs: Readonly<Record<string, string>>;
@@ -109,17 +118,23 @@ export class Repository {
   readonly #secretFile = join(this.folder, 'secrets.yml');
   readonly #api: string;
   #running: ChildProcess | undefined;
+  /** Is asked when a run begins to wait for an approval, and returns whether it gets one. */
+  reviewer: () => Promise<boolean> = async () => true;
 
   /** @param secrets by name, for the jobs that use them; never on a command line */
   constructor(api: string, secrets: Readonly<Record<string, string>>) {
     this.#api = api;
     execFileSync('git', ['clone', '-q', resolve('.'), this.clone], { stdio: 'ignore' });
+    // Today's workflows and program, whether or not they are committed.
+    for (const path of ['.ci', '.github/workflows', '.github/actions/deploy/action.yml'])
+      cpSync(path, join(this.clone, path), { recursive: true });
+    cpSync(program()[0] ?? '', join(this.clone, '.github/actions/deploy/dist/index.cjs'));
     for (const [action, text] of Object.entries(STAND_INS)) {
       mkdirSync(this.#standIn(action), { recursive: true });
       writeFileSync(join(this.#standIn(action), 'action.yml'), text);
     }
     writeFileSync(join(this.folder, 'drain.cjs'), DRAIN_NODE);
-    writeFileSync(join(this.folder, 'drain.sh'), DRAIN_BASH);
+    writeFileSync(join(this.folder, 'drain.sh'), DRAIN_BASH + AWAIT_REVIEWER);
     // act would show its environment to every step, and its command line to every process, so use a file.
     writeFileSync(this.#secretFile, JSON.stringify({ GITHUB_TOKEN, ...secrets }), {
       mode: 0o600,
@@ -312,13 +327,26 @@ export class Repository {
     });
     this.#running = child;
     const lines: string[] = [];
+    const answer = join(this.folder, 'answer');
+    let review: Promise<void> | undefined;
+    const ask = async () => {
+      let isApproved = false;
+      try {
+        isApproved = await this.reviewer();
+      } finally {
+        writeFileSync(answer, String(isApproved));
+      }
+    };
     createInterface(child.stdout).on('line', line => {
+      if (line.includes('"jobID":"approve"')) review ??= ask();
       lines.push(line);
       told?.(line);
     });
     createInterface(child.stderr).on('line', line => lines.push(line));
     await once(child, 'close');
     this.#running = undefined;
+    await review;
+    rmSync(answer, { force: true });
     rmSync(join(this.folder, 'before-checkout'), { force: true });
     return ran(
       lines,

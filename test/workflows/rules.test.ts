@@ -143,6 +143,25 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
     "    if: needs.plan.outputs.changed == 'true'\n",
     '',
   ],
+  [
+    'an approval that runs nothing but a word, only when there is something to approve',
+    'repair.yml',
+    "needs-approval != 'false'",
+    "needs-approval == 'true'",
+  ],
+  ['environments as decided', 'repair.yml', '{0}-approval","deployment"', '{0}","deployment"'],
+  ['an approval that counts for one attempt of a run by hand', 'repair.yml', ' && exit 1', ''],
+  [
+    'an approval that counts for one attempt of a run by hand',
+    'backup.yml',
+    "needs.approve.result != 'success' || ",
+    '',
+  ],
+  ['nothing but a look or a dry run without an approval', 'repair.yml', '          dry-run: true\n', ''],
+  ['nothing but a look or a dry run without an approval', 'backup.yml', '[clusters, approve]', 'clusters'],
+  ['nothing but a look or a dry run without an approval', 'drift.yml', 'mode: drift', 'mode: deploy'],
+  ['a deploy of what was approved', 'repair.yml', 'needs: [plan, approve]', 'needs: plan'],
+  ['a deploy of what was approved', 'repair.yml', " || 'lost'", ''],
   ['a deploy of what was approved', 'deploy-cluster.yml', 'needs: [plan, approve]', 'needs: plan'],
   [
     'a deploy of what was approved',
@@ -229,6 +248,7 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
     '        type: string',
   ],
   ['every answer of the person handed on', 'repair.yml', 'dry-run: ${{ inputs.dry-run }}', 'dry-run: "false"'],
+  ['every answer of the person handed on', 'repair.yml', '          before: ${{ inputs.before }}\n', ''],
   ['every answer of the person handed on', 'repair.yml', '          reason: ${{ inputs.reason }}\n', ''],
   [
     'a gate that waits for all and passes with what succeeded or was skipped',

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { RELEASE_SERIES } from '#compiler/releases/release-table.ts';
-import { VERB_NAMES } from '#deploy/base/verbs.ts';
+import { isReadOnlyVerb, VERB_NAMES } from '#deploy/base/verbs.ts';
 import { CHOICES } from '../check/verbs-table.ts';
 import { type Job, parseWorkflow, type Step, type Workflow, type Yaml } from './workflow-file.ts';
 
@@ -19,7 +19,10 @@ interface Allowed {
 const read = { contents: 'read' };
 const silent = { name: 'starrocks', deployment: false };
 
+const approval: Allowed = { permissions: {}, environment: { name: 'starrocks-approval', deployment: false } };
+
 const JOBS: Readonly<Record<string, Allowed>> = {
+  'backup.yml/approve': approval,
   'backup.yml/backup': { permissions: read, environment: silent, machines: true },
   'backup.yml/clusters': { permissions: read },
   'ci.yml/lab': { permissions: read },
@@ -27,7 +30,7 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'deploy.yml/clusters': { permissions: { ...read, actions: 'read' } },
   'deploy.yml/cluster': { permissions: read },
   'deploy-cluster.yml/plan': { permissions: read, environment: silent, machines: true },
-  'deploy-cluster.yml/approve': { permissions: {}, environment: { name: 'starrocks-approval', deployment: false } },
+  'deploy-cluster.yml/approve': approval,
   'deploy-cluster.yml/deploy': { permissions: read, environment: { name: 'starrocks' }, machines: true },
   'drift.yml/clusters': { permissions: read },
   'drift.yml/drift': { permissions: { ...read, issues: 'write' }, environment: silent, machines: true },
@@ -39,6 +42,8 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'pull-request.yml/gate': { permissions: {} },
   'release.yml/nightly': { permissions: read },
   'release.yml/release': { permissions: { contents: 'write', 'id-token': 'write', attestations: 'write' } },
+  'repair.yml/plan': { permissions: read, environment: silent, machines: true },
+  'repair.yml/approve': approval,
   'repair.yml/repair': { permissions: read, environment: { name: 'starrocks' }, machines: true },
   'update.yml/update': { permissions: { contents: 'write', 'pull-requests': 'write' } },
 };
@@ -69,6 +74,27 @@ const SECRETS: Yaml = {
 const BUCKET_KEYS: Yaml = {
   BACKUP_ACCESS_KEY: '${{ secrets.BACKUP_ACCESS_KEY }}',
   BACKUP_SECRET_KEY: '${{ secrets.BACKUP_SECRET_KEY }}',
+};
+/** For the backups of another cluster. */
+const RESTORE_SOURCE: Yaml = {
+  RESTORE_ACCESS_KEY: '${{ secrets.RESTORE_ACCESS_KEY }}',
+  RESTORE_SECRET_KEY: '${{ secrets.RESTORE_SECRET_KEY }}',
+  RESTORE_ENDPOINT: '${{ vars.RESTORE_ENDPOINT }}',
+  RESTORE_REGION: '${{ vars.RESTORE_REGION }}',
+};
+const APPROVED = "${{ needs.plan.outputs.approval || 'lost' }}";
+const NOT_THE_NIGHT = "(github.event_name != 'schedule' || github.run_attempt != 1)";
+const OTHER_ATTEMPT = 'needs.approve.outputs.attempt != github.run_attempt';
+/** When each workflow waits for a person. */
+const APPROVALS: Readonly<Record<string, string>> = {
+  'backup.yml': `needs.clusters.outputs.clusters != '[]' && ${NOT_THE_NIGHT}`,
+  'deploy-cluster.yml': "needs.plan.outputs.changed == 'true'",
+  'repair.yml': "needs.plan.outputs.needs-approval != 'false'",
+};
+/** When a job that somebody has started by hand fails at its first step. */
+const UNAPPROVED: Readonly<Record<string, string>> = {
+  'backup.yml/backup': `${NOT_THE_NIGHT} && (needs.approve.result != 'success' || ${OTHER_ATTEMPT})`,
+  'repair.yml/repair': OTHER_ATTEMPT,
 };
 /** Only the verb `password` needs it. */
 const NEXT_SECRET: Yaml = { 'starrocks-password-new': '${{ secrets.STARROCKS_PASSWORD_NEW }}' };
@@ -273,24 +299,45 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
 
   'an approval that runs nothing but a word, only when there is something to approve': context =>
     jobsOf(context)
-      .filter(({ name }) => name === 'deploy-cluster.yml/approve')
+      .filter(({ name }) => name.endsWith('/approve'))
       .filter(
-        ({ job }) =>
-          !isDeepStrictEqual(needsOf(job), ['plan']) ||
-          job.if !== "needs.plan.outputs.changed == 'true'" ||
+        ({ job, workflow: { file } }) =>
+          !isDeepStrictEqual(needsOf(job), [file === 'backup.yml' ? 'clusters' : 'plan']) ||
+          job.if !== APPROVALS[file] ||
           job.steps.some(step => !/^echo '[^']*'$/.test(step.run ?? '')),
       )
       .map(({ name }) => name),
 
+  'an approval that counts for one attempt of a run by hand': context =>
+    jobsOf(context)
+      .filter(({ name }) => name in UNAPPROVED)
+      .filter(
+        ({ name, job, workflow }) =>
+          !needsOf(job).includes('approve') ||
+          workflow.jobs['approve']?.outputs?.['attempt'] !== '${{ github.run_attempt }}' ||
+          job.steps[0]?.if !== UNAPPROVED[name] ||
+          job.steps[0]?.run?.endsWith('&& exit 1') !== true,
+      )
+      .map(({ name }) => name),
+
+  'nothing but a look or a dry run without an approval': context =>
+    oursOf(context)
+      .filter(({ name, job }) => JOBS[name]?.machines === true && !needsOf(job).includes('approve'))
+      .filter(({ step }) => {
+        const verb = VERB_NAMES.find(one => one === step.with?.['mode']);
+        return step.with?.['dry-run'] !== true && (verb === undefined || !isReadOnlyVerb(verb));
+      })
+      .map(({ name }) => name),
+
   'a deploy of what was approved': context =>
     jobsOf(context)
-      .filter(({ name }) => name === 'deploy-cluster.yml/deploy')
+      .filter(({ name }) => name === 'deploy-cluster.yml/deploy' || name === 'repair.yml/repair')
       .filter(
         ({ job }) =>
           !isDeepStrictEqual(needsOf(job), ['plan', 'approve']) ||
           // With its own condition, the job could run after a skipped or refused approval.
           job.if !== undefined ||
-          job.steps.every(step => step.with?.['approved'] !== "${{ needs.plan.outputs.approval || 'lost' }}"),
+          job.steps.every(step => step.with?.['approved'] !== APPROVED),
       )
       .map(({ name }) => name),
 
@@ -351,7 +398,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
       .filter(({ name, step }) => {
         const mode = step.with?.['mode'];
         const known: readonly unknown[] = ['check', 'review', 'clusters', 'update', ...VERB_NAMES];
-        return name === 'repair.yml/repair' ? mode !== '${{ inputs.verb }}' : !known.includes(mode);
+        return name.startsWith('repair.yml') ? mode !== '${{ inputs.verb }}' : !known.includes(mode);
       })
       .map(({ name }) => name),
 
@@ -359,7 +406,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     oursOf(context)
       .filter(({ name }) => JOBS[name]?.machines === true)
       .filter(({ name, step }) => {
-        const secrets = name === 'repair.yml/repair' ? { ...SECRETS, ...NEXT_SECRET } : SECRETS;
+        const secrets = name.startsWith('repair.yml') ? { ...SECRETS, ...NEXT_SECRET } : SECRETS;
         return Object.entries(secrets).some(([input, value]) => step.with?.[input] !== value);
       })
       .map(({ name }) => name),
@@ -367,8 +414,11 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   // Without them, the drift issue could not tell whether backups are late.
   'the keys of the bucket for whoever asks it': context =>
     oursOf(context)
-      .filter(({ name }) => ['backup.yml/backup', 'drift.yml/drift', 'repair.yml/repair'].includes(name))
-      .filter(({ step }) => !isDeepStrictEqual(step.env, BUCKET_KEYS))
+      .filter(({ name }) => JOBS[name]?.machines === true && !name.startsWith('deploy'))
+      .filter(
+        ({ name, step }) =>
+          !isDeepStrictEqual(step.env, { ...BUCKET_KEYS, ...(name.startsWith('repair.yml') && RESTORE_SOURCE) }),
+      )
       .map(({ name }) => name),
 
   'the verbs of the program, and a dry run unless somebody says otherwise': ({ workflows }) =>
@@ -376,10 +426,17 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
 
   'every answer of the person handed on': context =>
     oursOf(context)
-      .filter(({ name }) => name === 'repair.yml/repair')
-      .filter(({ step }) =>
-        ['hosts', 'service', 'before', 'dry-run', 'reason'].some(one => step.with?.[one] !== `\${{ inputs.${one} }}`),
-      )
+      .filter(({ name }) => name.startsWith('repair.yml'))
+      .filter(({ name, step }) => {
+        const answers = ['hosts', 'service', 'before', 'what', 'from', 'databases', 'reason'];
+        const dryRun =
+          name === 'repair.yml/plan'
+            ? { 'for-approval': '${{ !inputs.dry-run }}' }
+            : { 'dry-run': '${{ inputs.dry-run }}' };
+        return [...answers.map(one => [one, `\${{ inputs.${one} }}`] as const), ...Object.entries(dryRun)].some(
+          ([input, value]) => step.with?.[input] !== value,
+        );
+      })
       .map(({ name }) => name),
 
   'a gate that waits for all and passes with what succeeded or was skipped': context =>
@@ -460,6 +517,11 @@ const KEPT = {
     when: `always() && steps.deploy.outputs.report != '' && ${TAKES_ARTIFACTS}`,
     name: "deploy-${{ inputs.cluster && format('{0}-', inputs.cluster) }}${{ github.run_attempt }}",
     path: '${{ steps.deploy.outputs.report }}',
+  },
+  'repair.yml/plan': {
+    when: `always() && steps.plan.outputs.report != '' && ${TAKES_ARTIFACTS}`,
+    name: "${{ inputs.verb }}${{ steps.plan.outputs.needs-approval == 'true' && '-plan' || '' }}-${{ github.run_attempt }}",
+    path: '${{ steps.plan.outputs.report }}',
   },
   'repair.yml/repair': {
     when: `always() && steps.repair.outputs.report != '' && ${TAKES_ARTIFACTS}`,

@@ -79,6 +79,9 @@ describeUnderAct('the workflows under a real runner', () => {
 
   const all = { clusters: 'success', plan: 'success', approve: 'success', deploy: 'success' };
   const planned = { clusters: 'success', plan: 'success', approve: 'skipped', deploy: 'skipped' };
+  const looked = { plan: 'success', approve: 'skipped', repair: 'skipped' };
+  const repaired = { plan: 'success', approve: 'success', repair: 'success' };
+  const refused = { ...looked, plan: 'failure' };
   const watched = { clusters: 'success', drift: 'success' };
 
   describe('a pull request', () => {
@@ -281,15 +284,15 @@ describeUnderAct('the workflows under a real runner', () => {
       ['stop', 'differs', '6 steps'],
     ])('%s looks without changing anything', async (verb, outcome, sentence) => {
       const ran = await repair(verb);
-      expect([ran.jobs, ran.outputs['repair.outcome']], ran.log).toEqual([{ repair: 'success' }, outcome]);
+      expect([ran.jobs, ran.outputs['plan.outcome']], ran.log).toEqual([looked, outcome]);
       expect(ran.summaries.join('\n')).toContain(sentence);
     });
 
     it('destroy prints what a person would have to run, and runs nothing', async () => {
       const ran = await repair('destroy', { 'dry-run': 'false' });
-      expect(ran.jobs).toEqual({ repair: 'success' });
+      expect(ran.jobs).toEqual(looked);
       expect(ran.log).toContain('docker compose --project-directory');
-      expect((await repair('verify')).outputs['repair.outcome']).toBe('converged');
+      expect((await repair('verify')).outputs['plan.outcome']).toBe('converged');
     });
 
     it('logs become an artifact, without what StarRocks has let slip', async () => {
@@ -298,7 +301,7 @@ describeUnderAct('the workflows under a real runner', () => {
       await host(1).run(`cp ${log} /run/kept; echo "SET PASSWORD = '${PASSWORD}' ${url} ${PASSPHRASE} end" >>${log}`);
       const ran = await repair('logs', { hosts: host(1).address });
       await host(1).run(`cat /run/kept >${log}`);
-      expect(ran.jobs, ran.log).toEqual({ repair: 'success' });
+      expect(ran.jobs, ran.log).toEqual(looked);
       expect(repository.artifacts('logs-1').filter(file => file.includes('container.log')).length).toBe(2);
       const kept = repository.artifacts('logs-1').find(file => file.endsWith('starrocks-fe/fe.log')) ?? '';
       expect(repository.artifact('logs-1', kept)).toContain("SET PASSWORD = '***' *** *** end");
@@ -308,7 +311,7 @@ describeUnderAct('the workflows under a real runner', () => {
     it('restart takes one service of one host, with the reason in the record', async () => {
       const wanted = { hosts: host(2).address, service: 'starrocks-be', 'dry-run': 'false', reason: 'it felt slow' };
       const ran = await repair('restart', wanted);
-      expect([ran.jobs, ran.outputs['repair.outcome']], ran.log).toEqual([{ repair: 'success' }, 'changed']);
+      expect([ran.jobs, ran.outputs['repair.outcome']], ran.log).toEqual([repaired, 'changed']);
       expect(shownBy(ran, 'restart-1')).toEqual([]);
       const { stdout } = await host(2).run('cat /opt/starrocks-ha/state/history/*.json | tail -n 1');
       expect(JSON.parse(stdout)).toMatchObject({ mode: 'restart', why: 'it felt slow', outcome: 'changed' });
@@ -316,24 +319,24 @@ describeUnderAct('the workflows under a real runner', () => {
 
     it('stop and start take the whole cluster down and up again', async () => {
       const down = await repair('stop', { 'dry-run': 'false' });
-      expect([down.jobs, down.outputs['repair.outcome']], down.log).toEqual([{ repair: 'success' }, 'changed']);
+      expect([down.jobs, down.outputs['repair.outcome']], down.log).toEqual([repaired, 'changed']);
       const up = await repair('start', { 'dry-run': 'false' });
-      expect([up.jobs, up.outputs['repair.outcome']], up.log).toEqual([{ repair: 'success' }, 'changed']);
+      expect([up.jobs, up.outputs['repair.outcome']], up.log).toEqual([repaired, 'changed']);
       await expect
-        .poll(async () => (await repair('verify')).outputs['repair.outcome'], { timeout: 60_000, interval: 1000 })
+        .poll(async () => (await repair('verify')).outputs['plan.outcome'], { timeout: 60_000, interval: 1000 })
         .toBe('converged');
     });
 
     it('register brings back a BE that somebody dropped', async () => {
       await sql(`ALTER SYSTEM DROP BACKEND '${host(1).address}:9050'`);
       const ran = await repair('register', { 'dry-run': 'false' });
-      expect([ran.jobs, ran.outputs['repair.outcome']], ran.log).toEqual([{ repair: 'success' }, 'changed']);
-      expect((await repair('verify')).outputs['repair.outcome']).toBe('converged');
+      expect([ran.jobs, ran.outputs['repair.outcome']], ran.log).toEqual([repaired, 'changed']);
+      expect((await repair('verify')).outputs['plan.outcome']).toBe('converged');
     });
 
     it('changes nothing without a reason', async () => {
       const ran = await repair('restart', { 'dry-run': 'false', reason: ' ' });
-      expect(ran.jobs).toEqual({ repair: 'failure' });
+      expect(ran.jobs).toEqual(refused);
       expect(ran.log).toContain('E_NO_REASON');
       expect(shownBy(ran, 'restart-1')).toEqual([]);
     });
@@ -350,8 +353,8 @@ describeUnderAct('the workflows under a real runner', () => {
       await host(2).run('docker stop starrocks-be');
       const ran = await drift();
       expect([ran.jobs, ran.outputs['drift.outcome'], api.issues]).toEqual([watched, 'locked', []]);
-      const looked = await repair('unlock');
-      expect([looked.outputs['repair.outcome'], looked.summaries.join('\n')]).toEqual([
+      const shown = await repair('unlock');
+      expect([shown.outputs['plan.outcome'], shown.summaries.join('\n')]).toEqual([
         'differs',
         expect.stringContaining(`${host(1).address} is locked by`),
       ]);
@@ -402,8 +405,8 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
             approve: 'skipped',
             deploy: 'skipped',
           });
-          const looked = await drift();
-          expect([looked.jobs, looked.outputs['drift.outcome']], looked.log).toEqual([
+          const seen = await drift();
+          expect([seen.jobs, seen.outputs['drift.outcome']], seen.log).toEqual([
             { ...watched, 'drift (staging)': 'success' },
             'converged',
           ]);
@@ -411,7 +414,7 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
             expect.stringContaining('lab-staging'),
           ]);
           const asked = await repair('verify', { cluster: 'staging' });
-          expect([asked.jobs, asked.log]).toEqual([{ repair: 'failure' }, expect.stringContaining('127.0.0.241')]);
+          expect([asked.jobs, asked.log]).toEqual([refused, expect.stringContaining('127.0.0.241')]);
         },
       );
       repository.push();

@@ -67,7 +67,7 @@ inputs:
     required: false
     default: ""
   what:
-    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`"
+    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`; a dry run without it lists the backups"
     required: false
     default: ""
   from:
@@ -83,11 +83,15 @@ inputs:
     required: false
     default: ""
   approved:
-    description: "`deploy`: the output `approval` of the plan that was approved; empty to deploy whatever is found necessary"
+    description: The output `approval` of the plan or dry run that was approved; empty to do whatever is found necessary
     required: false
     default: ""
   dry-run:
     description: Show what would be done and change nothing
+    required: false
+    default: "false"
+  for-approval:
+    description: "With `dry-run`: a person is to approve this run, so the summary begins with all that was asked for"
     required: false
     default: "false"
   check-writes:
@@ -110,7 +114,9 @@ outputs:
   plan-digest:
     description: SHA-256 of what is to be done, the same as long as the same would be done
   approval:
-    description: "`plan`: what a deploy is allowed to do, packed into one word for its input `approved`; the report has it as JSON"
+    description: "`plan` and `for-approval`: what the run is allowed to do, packed into one word for its input `approved`"
+  needs-approval:
+    description: "`true` with `for-approval`, unless the mode only looks; otherwise `false`"
   outcome:
     description: "`converged`, `unchanged`, `changed`, `differs`, `draining`, `superseded`, `locked`, `refused` or `failed`"
   host-outcomes:

@@ -1,6 +1,7 @@
 import { DeployError } from '../base/error.ts';
-import { VERB_DESCRIPTIONS, VERB_NAMES, type Verb } from '../base/verbs.ts';
-import { dispatchClusterCommand } from '../features/dispatch.ts';
+import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES, type Verb } from '../base/verbs.ts';
+import { backupContentsText, listBackups } from '../features/backup/list-backups.ts';
+import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
 import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import { syncIssue } from '../remote/github/comments-and-issues.ts';
 import { NoReleaseError } from '../remote/github/release-assets.ts';
@@ -11,15 +12,22 @@ import { checkAnnotations, checkSummary } from '../report/check-summary.ts';
 import { driftIssue, driftIssueHtmlMarker, driftRows } from '../report/drift-issue.ts';
 import { interruptionText } from '../report/interruption-text.ts';
 import { jobSummary } from '../report/job-summary.ts';
+import { codeFence, JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { createLogProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { failsWorkflowJob, hasChanges, runResultSentence } from '../report/verdict.ts';
+import { failsWorkflowJob, hasChanges, isPlanRefused, runResultSentence } from '../report/verdict.ts';
 import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.ts';
 import { encodeApproval } from '../run/approval.ts';
 import { destroyCommands } from '../run/destroy-commands.ts';
 import { trackProgress } from '../run/track-progress.ts';
+import {
+  approvalOfDryRun,
+  approvalRequestSummary,
+  checkApprovalRequest,
+  checkTaskIsApproved,
+} from './approval-request.ts';
 import { clustersChangedSinceLastSuccess, hasBackupConfigured } from './changed-clusters.ts';
 import {
   allClustersIfNoneSelected,
@@ -33,6 +41,7 @@ import {
 import {
   annotateJob,
   appendJobSummary,
+  booleanInput,
   emitWarningAnnotation,
   failJob,
   invalidInputError,
@@ -41,6 +50,7 @@ import {
   secretInput,
   setOutputs,
   stepInput,
+  untrimmedInput,
   writeReportFiles,
 } from './job.ts';
 import { runReviewMode } from './review.ts';
@@ -95,15 +105,30 @@ const MODES: ReadonlyMap<string, () => Promise<void>> = new Map([
 ]);
 
 async function runMode(mode: string): Promise<void> {
+  const verb = VERB_NAMES.find(one => one === mode);
+  setOutputs({ 'needs-approval': verb !== undefined && asksForApproval(verb) });
   const offline = MODES.get(mode);
   if (offline !== undefined) return offline();
-  const verb = VERB_NAMES.find(one => one === mode);
   if (verb === undefined)
     throw invalidInputError('mode', `must be one of ${[...MODES.keys(), ...VERB_NAMES].join(', ')}`);
-  await runOnMachines(verb);
+  const input = runInputFromActionInputs(verb);
+  if (verb === 'restore' && input.what === '') return showBackups(input);
+  if (asksForApproval(verb)) checkApprovalRequest(input, untrimmedInput('cluster-name'), process.env);
+  await runOnMachines(input);
 }
 
-async function runOnMachines(mode: Verb): Promise<void> {
+const asksForApproval = (verb: Verb): boolean => booleanInput('for-approval') && !isReadOnlyVerb(verb);
+
+/** Lists the backups for a person who has to choose one. @throws DeployError E_INPUT unless this is only a dry run */
+async function showBackups(input: ClusterCommandInput): Promise<void> {
+  if (!input.dryRun || asksForApproval(input.mode))
+    throw invalidInputError('what', 'is empty: name a database, a table as sales.orders, or all');
+  const text = backupContentsText(await listBackups(input, process.env), input.from ?? '');
+  printToJobLog(`${text}\n`);
+  await appendJobSummary(codeFence(text.split('\n')).join('\n'));
+}
+
+async function runOnMachines(input: ClusterCommandInput): Promise<void> {
   const cancel = new AbortController();
   // The runner sends SIGINT, then SIGTERM, and kills some seconds later: start nothing new, and report where the run
   // stopped.
@@ -112,34 +137,36 @@ async function runOnMachines(mode: Verb): Promise<void> {
   // Write the report files and the output `report` before the first change, so that a run that is killed without
   // warning still leaves an artifact.
   const begins = async (report: RunReport) => setOutputs({ report: await writeReportFiles(report) });
-  const report = await dispatchClusterCommand(runInputFromActionInputs(mode), {
-    env: process.env,
-    onProgress,
-    signal: cancel.signal,
-    begins,
-  });
+  const run = (wanted: ClusterCommandInput) =>
+    dispatchClusterCommand(wanted, { env: process.env, onProgress, signal: cancel.signal, begins });
+  await checkTaskIsApproved(input, run);
+  const report = await run(input);
   printToJobLog(renderRunAsPlainText(report, 'never'));
-  await publish(report);
+  await publish(report, input);
   // After a cancellation, exit at once: unfinished operations would keep the process alive until the runner kills it.
   if (cancel.signal.aborted) process.exit();
 }
 
-async function publish(report: RunReport): Promise<void> {
+async function publish(report: RunReport, input: ClusterCommandInput): Promise<void> {
   annotateJob(runAnnotations(report));
   const changed = report.hosts.filter(host => host.outcome === 'applied' || host.outcome === 'planned');
   const outcomes = Object.fromEntries(report.hosts.map(host => [host.address, host.outcome]));
+  const isRequest = asksForApproval(report.mode);
+  const approval = isRequest ? approvalOfDryRun(report) : report.approval;
   setOutputs({
     report: await writeReportFiles(report),
     changed: hasChanges(report),
     'changed-hosts': JSON.stringify(changed.map(host => host.address)),
     'plan-digest': report.plan_digest ?? '',
-    approval: report.approval === null ? '' : encodeApproval(report.approval),
+    approval: approval === null ? '' : encodeApproval(approval),
     outcome: report.outcome,
     'host-outcomes': JSON.stringify(outcomes),
     interruption: report.interruption === undefined ? '' : interruptionText(report.interruption),
   });
-  await appendJobSummary(jobSummary(report));
-  if (failsWorkflowJob(report)) failJob(runResultSentence(report));
+  const request = isRequest ? approvalRequestSummary(input, report.actor ?? 'Somebody') : '';
+  await appendJobSummary(request + jobSummary(report, JOB_SUMMARY_LIMIT - Buffer.byteLength(request)));
+  // A machine that does not answer must not keep the others from being repaired.
+  if (isRequest ? isPlanRefused(report) : failsWorkflowJob(report)) failJob(runResultSentence(report));
   if (VERB_DESCRIPTIONS[report.mode].watchesDrift) await keepDriftIssue(report);
 }
 

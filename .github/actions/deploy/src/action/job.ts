@@ -11,9 +11,12 @@ import { type Annotation, escapeWorkflowCommands } from '../report/workflow-log.
 /** Returns an input of the workflow's step; '' if it has none. */
 export const stepInput = (name: string): string => core.getInput(name);
 
+/** Returns an input with the blanks at its ends. */
+export const untrimmedInput = (name: string): string => core.getInput(name, { trimWhitespace: false });
+
 /** Returns a secret input, and hides its value in the log of the job. */
 export function secretInput(name: string): string | null {
-  const value = core.getInput(name, { trimWhitespace: false });
+  const value = untrimmedInput(name);
   if (value === '') return null;
   core.setSecret(value);
   return value;

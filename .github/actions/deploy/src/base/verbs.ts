@@ -167,7 +167,6 @@ const DESCRIPTIONS = {
   restore: {
     kind: 'change',
     intent: 'converge',
-    inTerminal: true,
     usesBucket: true,
     does: 'bring a table, a database or everything back from a backup, beside what is there',
     question: 'Restore this?',
@@ -187,6 +186,9 @@ export type Verb = keyof typeof DESCRIPTIONS;
 export const VERB_DESCRIPTIONS: Readonly<Record<Verb, Description>> = DESCRIPTIONS;
 
 export const VERB_NAMES = Object.keys(DESCRIPTIONS) as readonly Verb[];
+
+/** Whether a verb is known to change nothing. On GitHub, every other verb waits for an approval. */
+export const isReadOnlyVerb = (verb: Verb): boolean => ['observe', 'plan'].includes(VERB_DESCRIPTIONS[verb].kind);
 
 /**
  * The task that a run gives the planner. `converge` is a whole deploy; each other intent is a single repair task.

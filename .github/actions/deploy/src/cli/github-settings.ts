@@ -93,7 +93,7 @@ const customRules = (environment: string): Check => ({
     const apps = rules.map(({ app }) => app?.slug ?? 'an App').join(', ');
     return rules.length === 0 ? null : `${apps}: github.com fails every job that sets \`deployment: false\` there`;
   },
-  mend: `Remove the rule, or write \`environment: ${environment}\` in the jobs of deploy-cluster.yml and drift.yml that set it`,
+  mend: `Remove the rule, or write \`environment: ${environment}\` in the jobs of the workflows that set it`,
   ok: 'none',
 });
 

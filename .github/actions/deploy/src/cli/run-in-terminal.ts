@@ -6,7 +6,7 @@ import { renderRunAsPlainText } from '../report/run-log.ts';
 import { type RunReport, reportJson } from '../report/run-report.ts';
 import { confirmationQuestion, renderRunSummaryScreen } from '../report/run-screen.ts';
 import { type ColourMode, wrapText } from '../report/terminal-text.ts';
-import { hasChanges, isFailedOutcome, isUnreachedHostProblem, wouldDeploySomeHostsOnly } from '../report/verdict.ts';
+import { hasChanges, isFailedOutcome, isPlanRefused } from '../report/verdict.ts';
 import { encodeApproval } from '../run/approval.ts';
 import { requireReasonIfManualRun } from '../run/prepare-run.ts';
 import { trackProgress } from '../run/track-progress.ts';
@@ -102,9 +102,6 @@ async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks)
   process.stderr.write('Nothing was changed.\n');
   return { given: false, shown };
 }
-
-export const isPlanRefused = (shown: RunReport): boolean =>
-  !wouldDeploySomeHostsOnly(shown) && !shown.problems.every(isUnreachedHostProblem);
 
 /** Returns the approval that limits the run to the steps that the user saw; '' (no limit) if there is no such plan. */
 const approvalOf = (shown: RunReport | null): string =>

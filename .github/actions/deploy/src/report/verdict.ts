@@ -26,6 +26,10 @@ export const wouldDeploySomeHostsOnly = ({ outcome, partial }: Pick<RunReport, '
 /** Whether the problem is that a machine did not answer. Such a problem does not stop the run on other machines. */
 export const isUnreachedHostProblem = ({ step }: Problem): boolean => step === 'connect' || step === 'observe';
 
+/** Whether a dry run leaves nothing to confirm or approve, because the run would be refused as a whole. */
+export const isPlanRefused = (shown: RunReport): boolean =>
+  !wouldDeploySomeHostsOnly(shown) && !shown.problems.every(isUnreachedHostProblem);
+
 /** Whether the only problems of a plan are unreachable machines, so that a deploy would still change all the others. */
 const lacksOnlyUnreachedHosts = ({ steps, problems }: RunReport): boolean =>
   steps.length > 0 &&

@@ -49,13 +49,19 @@ const isStep = (value: unknown): value is ApprovedStep =>
 
 const isRecord = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
 
-/** Returns the problem of a run that needs more steps than were approved. Fewer steps are always allowed. */
-export const unapprovedStepsProblem = (more: readonly ApprovedStep[], approved: Approval): Problem => ({
+/** Returns the problem of a run that is no longer what was approved. */
+export const outdatedApprovalProblem = (message: string): Problem => ({
   code: 'E_NOT_APPROVED',
   host: null,
   step: 'plan',
-  message: `This run needs steps that were not approved: ${more.map(approvedStepText).join(', ')}.`,
+  message,
   hint: 'Run it again to see and approve the new plan.',
+  detail: [],
+});
+
+/** Returns the problem of a run that needs more steps than were approved. Fewer steps are always allowed. */
+export const unapprovedStepsProblem = (more: readonly ApprovedStep[], approved: Approval): Problem => ({
+  ...outdatedApprovalProblem(`This run needs steps that were not approved: ${more.map(approvedStepText).join(', ')}.`),
   detail: [
     ...approved.steps.map(step => `approved: ${approvedStepText(step)}`),
     ...more.map(step => `not approved: ${approvedStepText(step)}`),

@@ -2,14 +2,14 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { compareUnmanagedContainersWithConfig } from '../diagnose/container-differences.ts';
-import { approvalForPlan, unapprovedSteps } from '../planner/plan/approval.ts';
+import { desiredStateDigest, unapprovedSteps } from '../planner/plan/approval.ts';
 import { makePlan, type Plan } from '../planner/plan/plan.ts';
 import { provePlan } from '../planner/prove/prove.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import { assertSameRepoAndNewerCommit } from '../remote/repository/provenance.ts';
-import { unapprovedStepsProblem } from './approval.ts';
+import { outdatedApprovalProblem, unapprovedStepsProblem } from './approval.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
@@ -41,12 +41,17 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
 export const compareConfWhenAdopting = ({ mode, desired }: RunOptions, world: World): World =>
   VERB_DESCRIPTIONS[mode].intent === 'adopt' ? compareUnmanagedContainersWithConfig(desired, world) : world;
 
-/** Returns true if main has a newer commit than the one that was approved. */
-export const isSupersededByNewerCommit = ({ approved, desired }: RunOptions, plan: Plan): boolean =>
-  approved !== null && approvalForPlan(desired.cluster, plan).tree !== approved.tree;
+const hasChangedSinceApproval = ({ approved, desired }: RunOptions): boolean =>
+  approved !== null && desiredStateDigest(desired.cluster) !== approved.tree;
 
-export function checkPlanIsApproved({ approved, desired }: RunOptions, { waves }: Plan): Problem | null {
+/** Returns true for a deploy if main has a newer commit than the approved one. No later run takes over a repair. */
+export const isSupersededByNewerCommit = (options: RunOptions): boolean =>
+  VERB_DESCRIPTIONS[options.mode].appliesAll === true && hasChangedSinceApproval(options);
+
+export function checkPlanIsApproved(options: RunOptions, { waves }: Plan): Problem | null {
+  const { approved, desired } = options;
   if (approved === null) return null;
+  if (hasChangedSinceApproval(options)) return outdatedApprovalProblem('generated/ has changed since the approval.');
   const steps = waves.flatMap(wave => wave.steps);
   const more = unapprovedSteps(approved, desired.cluster, steps);
   return more.length === 0 ? null : unapprovedStepsProblem(more, approved);

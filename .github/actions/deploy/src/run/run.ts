@@ -120,7 +120,7 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   const acts = mayAct && (plan.waves.length > 0 || plan.draining || plan.waits);
   const isRefused = mayAct && plan.problems.length + plan.waiting.length > 0;
   // If main has a newer commit than the approved one, stop without an error: the run for that commit takes over.
-  if ((acts || isRefused) && isSupersededByNewerCommit(options, plan)) {
+  if ((acts || isRefused) && isSupersededByNewerCommit(options)) {
     state.ended = 'superseded';
     return false;
   }

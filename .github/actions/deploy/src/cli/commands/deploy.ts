@@ -14,6 +14,7 @@ import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import type { RunReport } from '../../report/run-report.ts';
+import { isPlanRefused } from '../../report/verdict.ts';
 import { MachineExaminer } from '../../run/machine-examiner.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import { askYesNo } from '../ask.ts';
@@ -21,7 +22,6 @@ import { printNotice } from '../output.ts';
 import { prepareMachines } from '../prepare-machines.ts';
 import {
   defineClusterCommand,
-  isPlanRefused,
   runClusterCommandInTerminal,
   runInputFromCliOptions,
   runWithProgress,
