@@ -28,13 +28,11 @@ export const CONF_LINES_ADDED_AFTER_V020: ReadonlySet<string> = new Set([
 /** Scripts that have changed since release 0.2.0, each with the digest that it had then. */
 const CHANGED_SCRIPTS: Readonly<Record<string, string>> = {
   'run/bin/be-entrypoint.sh': '86ca60b724d4313b6771173e8c9fb67eaacaec6128c4ee2e57ca532da375f64b',
+  'run/bin/fe-entrypoint.sh': '5ff0559077e1ebc62d95341678f3e9d71664792717c73dbdce6123fe693e8e76',
 };
 
 /** Maps the SHA-256 of a file without its comments to the SHA-256 that the whole file had in release 0.2.0. */
 const WHOLE_TEXTS: Readonly<Record<string, string>> = {
-  // fe-entrypoint
-  '832044f2574ae0e03446cea5415122f52fae2f9a7d9edeb15b873f4a126ed49c':
-    '5ff0559077e1ebc62d95341678f3e9d71664792717c73dbdce6123fe693e8e76',
   // be-health-check
   '21375db70bd6d9feb91ad7716e8c89190a2752ca295684df45f63ab95b9c763f':
     '90d69bac08a85c3570045dc0c9d54a6ed88f1b218932654bdc0ebc8f73e54c63',

@@ -14,6 +14,7 @@ import {
   type Container,
   type FeData,
   findNodeContainer,
+  findReachedMachine,
   knownValue,
   type LostFolder,
   nodeKey,
@@ -23,7 +24,7 @@ import {
   unknownWithReason,
   type World,
 } from '#deploy/planner/world/world.ts';
-import { addedAgain } from '../unit/planner/plan/worlds.ts';
+import { addedAgain, emptyMachine } from '../unit/planner/plan/worlds.ts';
 import type { Damage } from './recipe.ts';
 
 /** Returns the world after the damage; unchanged if the damage is not possible there. */
@@ -119,6 +120,10 @@ export function damaged(
       return onContainer(truth, at, (world, host, service) =>
         service === 'starrocks-fe' ? world : replaced(world, host, service),
       );
+    case 'reinstalled':
+      return onContainer(truth, at, reinstalled);
+    case 'older-copy':
+      return onContainer(truth, at, onOlderCopy);
     case 'container-removed':
       return onContainer(truth, at, (world, host, service) =>
         quiet(
@@ -303,6 +308,30 @@ const emptied = (world: World, host: string, service: string): World =>
     host,
     service,
   );
+
+/** Plays a machine with a new Linux, on which no disk with data is mounted. */
+function reinstalled(world: World, host: string): World {
+  const services = findReachedMachine(world.hosts, host)?.containers.map(({ service }) => service) ?? [];
+  return services.reduce((at, service) => quiet(at, host, service), updateMachine(world, host, emptyMachine));
+}
+
+/** Plays a node that is down, and whose folder shows an older copy of its data. */
+function onOlderCopy(world: World, host: string, service: string): World {
+  const doubtful = [{ path: '/data', by: 'stamp', seconds: 2 }] as const;
+  const withDoubt = (machine: ObservedMachine): ObservedMachine => {
+    const data = machine.be[service as ServiceName];
+    if (service === 'starrocks-fe' && machine.fe.meta === 'whole')
+      return updateFeData(machine, fe => ({ ...fe, doubtful }));
+    return data?.storage === 'whole'
+      ? { ...machine, be: { ...machine.be, [service]: { ...data, doubtful } } }
+      : machine;
+  };
+  return quiet(
+    updateMachine(world, host, machine => inState(withDoubt(machine), service, 'exited')),
+    host,
+    service,
+  );
+}
 
 /** Plays lost storage whose tablets the other BEs have already copied. */
 function replaced(world: World, host: string, service: string): World {

@@ -32,6 +32,7 @@ const DELIBERATE: ReadonlySet<string> = new Set([
   'E_DATA_MOVED',
   // Somebody has to mount a disk.
   'E_NOT_MOUNTED',
+  'E_OLDER_COPY',
   // Only a person knows which machine had which address.
   'E_ADDRESS_ALIVE',
   'E_ADDRESS_MOVED',

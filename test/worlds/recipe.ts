@@ -75,6 +75,8 @@ export const DAMAGES = [
   'compute-node-added',
   'volume-differs',
   'blacklisted',
+  'reinstalled',
+  'older-copy',
 ] as const;
 
 /**

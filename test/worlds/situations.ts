@@ -98,6 +98,7 @@ export const SITUATIONS: Readonly<Record<string, (met: Met) => boolean>> = {
       host => host.known && host.value.fe.state.joining === true && !host.value.fe.state.refused,
     ),
   'lost storage, refused': ({ codes }) => codes.has('E_STORAGE_LOST'),
+  'an older copy of data, refused': ({ codes }) => codes.has('E_OLDER_COPY'),
   'lost storage under a running BE': met => titled(met, 'stop a BE that has lost data'),
   'lost storage, replaced elsewhere': met => titled(met, 'drop BEs whose storage is gone'),
   'BE that nobody registered': met => some(met, step => step.action === 'register' && be(step)),

@@ -17,7 +17,7 @@ import { Exit } from './exit.ts';
 import type { NodeType } from './heartbeat-message.ts';
 import { type BackendProcess, serveHeartbeats } from './heartbeat-server.ts';
 import { beMetrics } from './metrics.ts';
-import { openStorage, type StoragePath } from './storage.ts';
+import { openStorage, type StoragePath, testDisks } from './storage.ts';
 import { streamLoad } from './stream-load.ts';
 
 /** A BE starts faster than an FE. */
@@ -99,7 +99,9 @@ function checkOpenFiles(conf: ReadonlyMap<string, string>): void {
 
 function storage(conf: ReadonlyMap<string, string>): readonly StoragePath[] {
   try {
-    return openStorage(conf.get('storage_root_path') ?? `${home}/storage`, type);
+    const paths = openStorage(conf.get('storage_root_path') ?? `${home}/storage`, type);
+    setInterval(() => testDisks(paths), 5000).unref();
+    return paths;
   } catch (error) {
     return fatal(error instanceof Error ? error.message : String(error));
   }

@@ -1,4 +1,4 @@
-import { accessSync, constants, existsSync, mkdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, NodeType } from './heartbeat-message.ts';
 
@@ -35,6 +35,18 @@ export function openStorage(text: string, type: NodeType): readonly StoragePath[
     if (!existsSync(file(path))) writeFileSync(file(path), '');
   }
   return paths;
+}
+
+/** Writes and deletes a file in each folder, as a BE does every 5 s to test its disks (DataDir::health_check). */
+export function testDisks(paths: readonly StoragePath[]): void {
+  for (const { path } of paths) {
+    try {
+      writeFileSync(join(path, '.testfile'), '');
+      rmSync(join(path, '.testfile'));
+    } catch {
+      // A BE runs on with a disk that fails.
+    }
+  }
 }
 
 function parsePath(part: string): Omit<StoragePath, 'empty'> {

@@ -1,4 +1,4 @@
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterState } from './cluster-state.ts';
 
@@ -38,6 +38,16 @@ export class Journal {
     mkdirSync(folder, { recursive: true });
     for (const file of journalFiles(folder)) this.#replay(file);
     for (const name of ['je.info.0', 'je.lck']) appendFileSync(join(folder, name), '');
+    // The journal of an idle cluster grows too: the leader adds a timestamp every 10 s.
+    setInterval(() => this.#touch(), 10_000).unref();
+  }
+
+  #touch(): void {
+    try {
+      utimesSync(this.#file(this.#number), new Date(), new Date());
+    } catch {
+      // There is no file before the first entry, or after a person has removed it.
+    }
   }
 
   get entry(): Entry | null {

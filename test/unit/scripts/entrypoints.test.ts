@@ -143,6 +143,53 @@ ${last}
     });
   });
 
+  describe.each([
+    { node: 'an FE', script: 'fe-entrypoint.sh', state: 'run/state/fe', folder: 'fe/meta/image' },
+    { node: 'a BE', script: 'be-entrypoint.sh', state: 'run/state/be', folder: 'be/storage' },
+  ] as const)('the stamp of $node', ({ script, state, folder }) => {
+    const [own, kept] = [`${folder}/starrocks-ha.stamp`, `${state}/starrocks-ha.stamp`];
+    const ranBefore = (stamps: { readonly own?: string; readonly kept?: string }): void => {
+      c.wholeMetadata();
+      c.write('be/storage/cluster_id', '7-3.3.18');
+      c.write(`${state}/member`, script === 'fe-entrypoint.sh' ? '7\n' : `7\n${c.path('be/storage')}\n`);
+      if (stamps.own !== undefined) c.write(own, `${stamps.own}\n`);
+      if (stamps.kept !== undefined) c.write(kept, `${stamps.kept}\n`);
+    };
+
+    it.each([{ own: '99', kept: '100' }, { kept: '100' }])('refuses an older copy of the data: %j', async stamps => {
+      ranBefore(stamps);
+      const { log } = c.start(script);
+      await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .* an older copy/);
+      expect([c.starts, c.read(kept)]).toEqual([[], '100\n']);
+    });
+
+    it.each([
+      ['the data of the last start', { own: '100', kept: '100' }],
+      ['data whose last start lost power before it reached state/', { own: '101', kept: '100' }],
+      ['data from before there were stamps', {}],
+      ['a stamp that a loss of power has emptied', { own: '100', kept: '' }],
+    ])('admits %s, and rises in both places', async (_, stamps) => {
+      ranBefore(stamps);
+      c.start(script);
+      await expect.poll(() => Number(c.read(kept)), { timeout: 5000 }).toBeGreaterThan(101);
+      expect([c.starts.length, c.read(own)]).toEqual([1, c.read(kept)]);
+    });
+
+    it('rises although the clock was set back', async () => {
+      ranBefore({ own: '9000000000', kept: '9000000000' });
+      c.start(script);
+      await expect.poll(() => c.read(kept), { timeout: 5000 }).toBe('9000000001\n');
+    });
+
+    it('is forgotten if the data cannot take it, so that the next start is not refused', async () => {
+      ranBefore({ own: '100', kept: '100' });
+      c.write(`${own}.new/in-the-way`, '');
+      const { log } = c.start(script);
+      await expect.poll(log, { timeout: 5000 }).toMatch(/starrocks-ha.stamp cannot be written/);
+      expect(c.exists(kept)).toBe(false);
+    });
+  });
+
   describe('an FE with partial metadata', () => {
     it.each([
       ['ROLE without VERSION', ['image/ROLE', 'bdb/1.jdb']],

@@ -51,6 +51,9 @@ plan:
     E_MAJORITY_LOST:
       means: "Too few followers still have their metadata to elect a leader."
       do: "Mount their disks, and start those that have it. If no FE has it, see [lost metadata](restore.md#lost-metadata)."
+    E_OLDER_COPY:
+      means: "A data folder holds an older copy than its node last ran with, as below the mount point of a missing disk."
+      do: "Mount the disk, or see [older copies](disks.md#an-older-copy-of-the-data)."
     E_OTHER_STORAGE:
       means: "`cluster.yaml` names another bucket, or changes between a bucket and BEs."
       do: "Put the old `shared_data` back, or found a new cluster."

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/planner/plan/next.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import { knownValue, type World } from '#deploy/planner/world/world.ts';
 import {
@@ -8,25 +9,54 @@ import {
   emptyMachine,
   everything,
   meets,
+  silent,
   stopped,
   story,
   uploaded,
   withBackends,
+  withDisksLost,
+  withMachine,
   withUnhealthy,
 } from './worlds.ts';
 
 const before = deployed(cluster([{}, {}, {}]));
-const desired = cluster([{ be_conf: 'x' }, {}, {}]);
+const declared = cluster([{ be_conf: 'x' }, {}, {}]);
+const desired = withDisksLost(declared, '10.0.0.3');
 const torn = (world: World): World => withUnhealthy(world, 30);
 
 /** The third machine died, and a new one has its address. */
 const replaced = (): World => {
-  const silent = ['starrocks-fe', 'starrocks-be'].reduce((at, service) => stopped(at, '10.0.0.3', service), before);
-  const world = meets(desired, torn(withBackends(silent, '10.0.0.3', { tablet_num: 30 })));
+  const dead = ['starrocks-fe', 'starrocks-be'].reduce((at, service) => stopped(at, '10.0.0.3', service), before);
+  const world = meets(desired, torn(withBackends(dead, '10.0.0.3', { tablet_num: 30 })));
   return { ...world, hosts: { ...world.hosts, '10.0.0.3': knownValue(emptyMachine()) } };
 };
 
 describe('a new machine at the address of one that died', () => {
+  it('gets no empty BE while the leader counts tablets on it, unless cluster.yaml says that they are lost', () => {
+    expect(makePlan(declared, replaced(), everything).problems).toMatchSnapshot([
+      { code: 'E_STORAGE_LOST', host: '10.0.0.3' },
+    ]);
+  });
+
+  it('gets no BE either if only some of its disks are mounted', () => {
+    const partial = { 'starrocks-be': { storage: 'partial', cluster_id: 'new', member: null } } as const;
+    const world = withMachine(replaced(), '10.0.0.3', machine => ({ ...machine, be: partial }));
+    expect(story(declared, world).at(-1)).toEqual(['E_STORAGE_LOST']);
+  });
+
+  it('gets an empty BE once the leader counts no tablet on it', () => {
+    const world = withBackends(replaced(), '10.0.0.3', { tablet_num: 0 });
+    expect(story(declared, world)).toContainEqual(['add starrocks-be on 10.0.0.3']);
+  });
+
+  it('is not taken for one whose BE has only just got its first tablets', () => {
+    const world = withMachine(withBackends(before, '10.0.0.3', { tablet_num: 30 }), '10.0.0.3', machine => ({
+      ...machine,
+      be: {},
+    }));
+    expect(story(cluster([{}, {}, {}]), silent(world, '10.0.0.3/starrocks-be'))).toEqual([]);
+  });
+
   it('gets its FE and BE back before another BE restarts', () => {
     expect(story(desired, replaced())).toEqual([
       ['prepare 10.0.0.1', 'prepare 10.0.0.3'],

@@ -337,3 +337,9 @@ export const plannedStatements = (desired: ClusterJson, world: World, request = 
 /** The same world, in which this machine has the address of clients. */
 export const holding = (world: World, address: string): World =>
   withMachine(world, address, machine => ({ ...machine, keepalived: { address: MOVING, ready: true, holds: true } }));
+
+/** The same cluster after somebody wrote `disks_lost: true` at these machines. */
+export const withDisksLost = (desired: ClusterJson, ...addresses: readonly string[]): ClusterJson => ({
+  ...desired,
+  hosts: desired.hosts.map(host => (addresses.includes(host.address) ? { ...host, disks_lost: true } : host)),
+});

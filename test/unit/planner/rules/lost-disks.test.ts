@@ -17,6 +17,7 @@ import {
   stopped,
   story,
   withBackends,
+  withDisksLost,
   withMachine,
   withRows,
 } from '../plan/worlds.ts';
@@ -25,12 +26,6 @@ const disks = { disks: 3 };
 const three = cluster([disks, disks, disks]);
 const four = cluster([disks, disks, disks, disks]);
 const folder = (disk: number): string => `/opt/starrocks-ha/data/be-0/storage${disk === 0 ? '' : `-${disk}`}`;
-
-/** The same cluster after somebody wrote `disks_lost: true` at these machines. */
-const admitting = (desired: typeof three, ...addresses: readonly string[]): typeof three => ({
-  ...desired,
-  hosts: desired.hosts.map(host => (addresses.includes(host.address) ? { ...host, disks_lost: true } : host)),
-});
 
 interface Loss {
   readonly disks?: readonly number[];
@@ -93,18 +88,18 @@ describe.each([
 
   it('starts without it if cluster.yaml says that the data is lost, whatever the others have', () => {
     const world = without(deployed(desired), '10.0.0.2', { scarce: 4 });
-    expect(story(admitting(desired, '10.0.0.2'), world)).toEqual([
+    expect(story(withDisksLost(desired, '10.0.0.2'), world)).toEqual([
       ['give up the lost data of starrocks-be on 10.0.0.2'],
       ['start starrocks-be on 10.0.0.2'],
     ]);
     const unmounted = without(deployed(desired), '10.0.0.2', { unmounted: true });
-    expect(problemsOf(admitting(desired, '10.0.0.2'), unmounted).map(([code]) => code)).toEqual(['E_DISK_LOST']);
+    expect(problemsOf(withDisksLost(desired, '10.0.0.2'), unmounted).map(([code]) => code)).toEqual(['E_DISK_LOST']);
   });
 
   it('is refused with all disks lost, until cluster.yaml says that the data is lost', () => {
     const world = without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] });
     expect(problemsOf(desired, world).map(([code]) => code)).toEqual(['E_STORAGE_LOST']);
-    const { waves, end } = simulateRun(admitting(desired, '10.0.0.2'), world, everything);
+    const { waves, end } = simulateRun(withDisksLost(desired, '10.0.0.2'), world, everything);
     expect(waves.map(({ title }) => title)).toEqual(['give up lost disks', 'start BEs that are down']);
     expect(rowsOf(end).backends.map(row => [row.id, row.alive])).toEqual(
       rowsOf(world).backends.map(row => [row.id, true]),
@@ -280,7 +275,7 @@ describe('two BEs that have lost a disk each', () => {
   });
 
   it('start one after the other if cluster.yaml says that the data is lost', () => {
-    expect(story(admitting(four, '10.0.0.2', '10.0.0.3'), world)).toEqual([
+    expect(story(withDisksLost(four, '10.0.0.2', '10.0.0.3'), world)).toEqual([
       ['give up the lost data of starrocks-be on 10.0.0.2'],
       ['start starrocks-be on 10.0.0.2'],
       ['give up the lost data of starrocks-be on 10.0.0.3'],

@@ -169,7 +169,7 @@ describe('a new address is refused', () => {
       ...rows,
       backends: rows.backends.map(row => (row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row)),
     }));
-    expect(refused(back, three)).toEqual([0, `E_UNKNOWN_MEMBER ::ffff:${NEW}`, `E_ADDRESS_MOVED ${OLD}`]);
+    expect(refused(back, three)).toEqual([0, `E_ADDRESS_MOVED ${OLD}`, `E_UNKNOWN_MEMBER ::ffff:${NEW}`]);
   });
 
   it('without a leader that could learn it', () => {

@@ -205,6 +205,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
       cluster_id: '12345',
       name: '10.0.0.2_9010_1764',
       role: 'FOLLOWER',
+      doubtful: [expect.objectContaining({ by: 'write' })],
       state: {
         member: '12345',
         joining: true,
@@ -217,6 +218,30 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     });
     expect(world.be).toEqual({ 'starrocks-be': { storage: 'partial', cluster_id: '12345', member: '12345' } });
     expect(world.images['starrocks/fe-ubuntu:3.3.18']).toBe('sha256:starrocks/fe-ubuntu:3.3.18');
+  });
+
+  it('doubts data with a lower stamp than state/, and tells the last write of data that state/ does not know', async () => {
+    const m = machine(shell);
+    const [image = '', storage = ''] = ['data/fe/meta/image', 'data/be/storage'].map(path => join(m.deploy, path));
+    for (const file of ['image/ROLE', 'image/VERSION', 'bdb/00000000.jdb']) write(m, `data/fe/meta/${file}`, 'x');
+    write(m, 'data/be/storage/cluster_id', '7-3.3.18');
+    await m.exec(`find ${m.deploy}/data -exec touch -d @1000 {} + && touch -d @2000 ${m.deploy}/data/fe/meta/bdb/*`);
+    const doubts = async () => look(m).then(({ fe, be }) => [fe.doubtful, be['starrocks-be']?.doubtful]);
+    expect(await doubts()).toEqual([
+      [{ path: image, by: 'write', seconds: 2000 }],
+      [{ path: storage, by: 'write', seconds: 1000 }],
+    ]);
+
+    write(m, 'state/fe/member', '7\n');
+    write(m, 'state/be/member', '7\n/opt/starrocks/be/storage\n');
+    // The second disk is new: the BE has given it a cluster id, and has no stamp there yet.
+    write(m, 'data/be/second/cluster_id', '7-3.3.18');
+    for (const folder of ['state/fe', 'state/be']) write(m, `${folder}/starrocks-ha.stamp`, '100\n');
+    write(m, 'data/fe/meta/image/starrocks-ha.stamp', '99\n');
+    expect(await doubts()).toEqual([image, storage].map(path => [{ path, by: 'stamp', seconds: 100 }]));
+
+    for (const folder of ['data/fe/meta/image', 'data/be/storage']) write(m, `${folder}/starrocks-ha.stamp`, '100\n');
+    expect(await doubts()).toEqual([undefined, undefined]);
   });
 
   it('reads the name of an FE with an IPv6 address as Java wrote it, and its peers', async () => {

@@ -11,6 +11,7 @@ ROOT=${STARROCKS_ROOT:-/opt/starrocks}
 RUN=$ROOT/run
 ENV_FILE=$RUN/starrocks-be.env
 COPY=$RUN/state-copy
+STAMP=starrocks-ha.stamp
 # Seconds to wait for an FE before the container restarts, between two attempts, and between two log lines.
 WAIT_SECONDS=${BE_WAIT_SECONDS:-300}
 POLL_SECONDS=${BE_POLL_SECONDS:-0.5}
@@ -91,6 +92,26 @@ initialised() {
   done < <(paths)
 }
 
+# A folder below a mount point, or one from a snapshot, can hold an older copy of the node's data, which looks whole. So each
+# start writes a higher number into the data and into state/, and data with a lower number than state/ is such a copy.
+stamp_of() { grep -m 1 -xE '[1-9][0-9]{0,17}' "$1/$STAMP" 2>/dev/null || echo 0; }
+
+is_older_copy() { (($(stamp_of "$1") < $(stamp_of "$STATE"))); }
+
+# stamp FOLDER...: state/ comes last, so that no loss of power leaves it ahead of the data.
+stamp() {
+  local folder next now
+  next=$(($(stamp_of "$STATE") + 1)) now=$(date +%s)
+  ((next > now)) || next=$now
+  for folder in "$@" "$STATE"; do
+    mkdir -p "$folder" && echo "$next" >"$folder/$STAMP.new" && sync "$folder/$STAMP.new" &&
+      mv "$folder/$STAMP.new" "$folder/$STAMP" && sync "$folder" && continue
+    rm -f "$STATE/$STAMP" || true
+    say "$folder/$STAMP cannot be written: the next start cannot tell this data from an older copy"
+    return
+  done
+}
+
 sql() { timeout 15 mysql --connect-timeout=3 -h "$1" -P "$FE_QUERY_PORT" -u root --batch -e "$2" 2>&1; }
 
 columns() { # columns NAME... < rows with a header line; selects by name, because positions differ between releases
@@ -152,8 +173,10 @@ await_registration() {
 
 # Runs beside the BE and records the membership once the leader's first heartbeat has put the cluster id everywhere.
 watch_until_initialised() {
-  local first
+  local first all
   until [[ $(initialised | wc -l) -eq $(paths | wc -l) ]]; do sleep "$POLL_SECONDS"; done
+  mapfile -t all < <(paths)
+  stamp "${all[@]}"
   first=$(paths | head -n 1)
   remember member "$(id_of "$first")"$'\n'"$(initialised)"$'\n'
 }
@@ -231,6 +254,9 @@ main() {
     [[ $path == /* ]] || continue
     if paths | grep -qxF "$path" && ! grep -qxF "$path" <<<"$known"; then
       refuse "$path carried data of cluster $(head -n 1 <<<"$was") and carries none now. Is its disk mounted?"
+    fi
+    if paths | grep -qxF "$path" && is_older_copy "$path"; then
+      refuse "$path holds an older copy of the data than this BE last ran with. Is its disk mounted?"
     fi
   done <<<"$was"
   if [[ -z $known && -n $was ]]; then

@@ -13,10 +13,12 @@ ENV_FILE=$RUN/starrocks-fe.env
 META=$ROOT/fe/meta
 STATE=$RUN/state/fe
 COPY=$RUN/state-copy
+STAMP=starrocks-ha.stamp
 # Seconds to wait for an FE before the container restarts, between two attempts, and between two log lines.
 WAIT_SECONDS=${FE_WAIT_SECONDS:-300}
 POLL_SECONDS=${FE_POLL_SECONDS:-0.5}
 REPORT_SECONDS=${FE_REPORT_SECONDS:-5}
+REFUSE_SECONDS=${FE_REFUSE_SECONDS:-60}
 
 say() { printf '%s fe-entrypoint: %s\n' "$(date -u +%Y-%m-%dT%H:%M:%SZ)" "$*"; }
 
@@ -120,6 +122,26 @@ metadata() {
 
 cluster_id() { sed -n 's/^clusterId=\([0-9-]*\).*/\1/p' "$META/image/VERSION" 2>/dev/null | head -n 1; }
 
+# A folder below a mount point, or one from a snapshot, can hold an older copy of the node's data, which looks whole. So each
+# start writes a higher number into the data and into state/, and data with a lower number than state/ is such a copy.
+stamp_of() { grep -m 1 -xE '[1-9][0-9]{0,17}' "$1/$STAMP" 2>/dev/null || echo 0; }
+
+is_older_copy() { (($(stamp_of "$1") < $(stamp_of "$STATE"))); }
+
+# stamp FOLDER...: state/ comes last, so that no loss of power leaves it ahead of the data.
+stamp() {
+  local folder next now
+  next=$(($(stamp_of "$STATE") + 1)) now=$(date +%s)
+  ((next > now)) || next=$now
+  for folder in "$@" "$STATE"; do
+    mkdir -p "$folder" && echo "$next" >"$folder/$STAMP.new" && sync "$folder/$STAMP.new" &&
+      mv "$folder/$STAMP.new" "$folder/$STAMP" && sync "$folder" && continue
+    rm -f "$STATE/$STAMP" || true
+    say "$folder/$STAMP cannot be written: the next start cannot tell this data from an older copy"
+    return
+  done
+}
+
 # --- the cluster
 
 # Docker can put a proxy into every container, and that proxy cannot reach the cluster's own addresses.
@@ -208,6 +230,7 @@ await_cluster() {
 watch_until_ready() {
   local id rows
   until ready "$HOST_IP" && [[ $(metadata) == whole ]]; do sleep "$POLL_SECONDS"; done
+  stamp "$META/image"
   id=$(cluster_id)
   remember member "$id"$'\n'
   forget joining
@@ -263,6 +286,12 @@ main() {
     whole)
       if remembers joining; then
         refuse "a join was cut off, and $META cannot be trusted. Deploy again (it moves the folder aside and joins), or move it aside by hand and restart this container." whole
+      fi
+      if remembers member && is_older_copy "$META/image"; then
+        say "NOT STARTED: $META holds an older copy of the metadata than this FE last ran with. Is its disk mounted?"
+        # A container does not see a disk that is mounted after its start. So it ends, and Docker starts it again.
+        nap "$REFUSE_SECONDS"
+        die 'looking at the metadata again'
       fi
       say "starting with the metadata of cluster $(cluster_id)"
       start

@@ -49,12 +49,7 @@ import {
   startRebootedBackends,
   startRebootedFrontends,
 } from '../rules/reboot.ts';
-import {
-  deployRefusals,
-  deselectMachinesWithProblems,
-  problemsOfSkippedMachines,
-  repairRefusals,
-} from '../rules/refusals.ts';
+import { deselectMachinesWithProblems, problemsOfSkippedMachines, refusalsOfRun } from '../rules/refusals.ts';
 import {
   dropUndeclaredMembers,
   refuseNodesRegisteredByHostName,
@@ -183,7 +178,7 @@ const CONVERGE: readonly Rule[] = [
 const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   converge: CONVERGE,
   restart: [
-    refuseUnsafe,
+    refuse,
     restartOneFullFrontend,
     awaitLeader,
     unblacklistHealthyBackends,
@@ -191,7 +186,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     restartSelectedNodes,
   ],
   register: [
-    refuseUnsafe,
+    refuse,
     awaitLeader,
     refuseNodesRegisteredByHostName,
     awaitFirstHeartbeats,
@@ -199,20 +194,20 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     updateBackendAddresses,
     registerBackends,
   ],
-  drop: [refuseUnsafe, awaitLeader, refuseNodesRegisteredByHostName, dropUndeclaredMembers],
-  stop: [refuseUnsafe, stopSelectedNodes],
+  drop: [refuse, awaitLeader, refuseNodesRegisteredByHostName, dropUndeclaredMembers],
+  stop: [refuse, stopSelectedNodes],
   start: [
-    refuseUnsafe,
+    refuse,
     startExistingFeContainers,
     awaitLeaderIfFrontendRuns,
     startExistingBeContainers,
     unblacklistHealthyBackends,
     awaitStartedNodes,
   ],
-  adopt: [refuseUnsafe, refuseAdoptingMismatchedContainers, uploadFilesAndPullImages, adoptContainers],
+  adopt: [refuse, refuseAdoptingMismatchedContainers, uploadFilesAndPullImages, adoptContainers],
   rebalance: [awaitLeaderIfBalancingOff, restoreBalancing, unblacklistAfterFailure],
   reboot: [
-    refuseUnsafe,
+    refuse,
     refuseReboot,
     markMachinesForReboot,
     startRebootedFrontends,
@@ -228,9 +223,5 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
 };
 
 function refuse(v: ClusterView): PlannerDecision | null {
-  return refuseIfAnyProblems(deployRefusals(v));
-}
-
-function refuseUnsafe(v: ClusterView): PlannerDecision | null {
-  return refuseIfAnyProblems(repairRefusals(v));
+  return refuseIfAnyProblems(refusalsOfRun(v));
 }

@@ -27,6 +27,7 @@ import {
   nodesBlacklistedByOperation,
   unmountedDiskViolations,
   upgradeOrderViolations,
+  wrongDataViolations,
 } from './step-invariants.ts';
 
 /** Returns one sentence for each safety invariant that running these steps in parallel would break; [] if none. */
@@ -243,6 +244,7 @@ function wrongOperation(desired: ClusterJson, truth: SimulatedClusterState, oper
     case 'restart':
       return [
         ...(operation.service === 'starrocks-fe' ? wrongStart(desired, truth, operation.host) : []),
+        ...wrongDataViolations(desired, truth, operation),
         ...(operation.kind === 'activate' ? incompleteDataCopyViolations(desired, truth, operation) : []),
         ...(operation.kind === 'activate' ? unmountedDiskViolations(desired, truth, operation) : []),
       ];

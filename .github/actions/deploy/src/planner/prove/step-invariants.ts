@@ -131,6 +131,24 @@ export function unmountedDiskViolations(
   return goesTo.filter(path => absent.includes(path)).map(path => `data goes to ${path}, whose disk is not mounted`);
 }
 
+/** Reports a node that starts with an older copy of its data, or without the data that the leader knows of. */
+export function wrongDataViolations(
+  desired: ClusterJson,
+  { world }: SimulatedClusterState,
+  { host, service }: OperationOfKind<'activate'> | OperationOfKind<'restart'>,
+): string[] {
+  const machine = findReachedMachine(world.hosts, host);
+  const data = service === 'starrocks-fe' ? machine?.fe : machine?.be[service];
+  if (data?.doubtful?.some(({ by }) => by === 'stamp') === true)
+    return ['a node starts with an older copy of its data'];
+  const be = [...backendsOf(desired, world, host)].find(({ place }) => place.service.name === service);
+  if (be === undefined || be.row.tablet_num === 0 || be.place.host.disks_lost === true) return [];
+  const isNew = findNodeContainer(world.hosts, be.place.key) === undefined;
+  return isNew && (machine?.be[service]?.storage ?? 'empty') === 'empty'
+    ? ['a BE starts empty, although the leader counts tablets on it']
+    : [];
+}
+
 function mountedBy({ hosts }: ClusterJson, { host, service }: OperationOfKind<'activate'>): string[] {
   const { fe = null, be = [] } = hosts.find(one => one.address === host) ?? {};
   return [fe, ...be].flatMap(one => (one?.name === service ? one.folders.map(folder => folder.host) : []));

@@ -1,5 +1,5 @@
 import { DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '#compiler/contract/cluster-json.ts';
-import { capitalize, plural } from '#compiler/diagnostics/message-text.ts';
+import { capitalize, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../../base/error.ts';
 import {
   type BeNode,
@@ -13,10 +13,13 @@ import {
   isNodeDown,
   isRunningWithLostData,
   isSelectedAndReachable,
+  lacksTabletsThatLeaderCounts,
   unhealthyBackends,
 } from '../world/cluster-view.ts';
-import { pendingDataMoves } from '../world/data-moves.ts';
+import { dataFoldersOf, pendingDataMoves } from '../world/data-moves.ts';
 import { describeUnmountedDisks, type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
+import { memoize } from '../world/memoize.ts';
+import { findOlderCopy } from '../world/older-copies.ts';
 import { gatesOfOperations, type Operation } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { describeOutageOfRestart } from './outage.ts';
@@ -131,18 +134,38 @@ const othersComeFirst = (v: ClusterView, lost: readonly BeNode[]): boolean =>
  */
 export const lostStorageProblems = (v: ClusterView, nodes: readonly BeNode[]): Problem[] =>
   nodes.filter(hasLostAllStorage).map(node => {
-    const { host, service, machine, key } = node;
-    const id = machine?.be[service.name]?.member;
-    // The leader shows a BE alive for some seconds after its stop.
-    const why =
-      v.rows === null || node.row?.alive === true ? null : whyGateFails({ kind: 'replaced-elsewhere', node: key }, v);
     return nodeProblem(
       node,
       'E_STORAGE_LOST',
-      `The storage of ${service.name} on ${host.address} was part of cluster ${id || '(id unknown)'} and is empty now.${why === null ? '' : ` ${capitalize(why)}.`}`,
+      describeLostStorage(v, node),
       `If a disk is not mounted, mount it and deploy again. If the data was moved, name its new folder in cluster.yaml. If it is lost, ${lostStorageAdvice(v)} at this host in cluster.yaml and deploy: the BE starts empty, and StarRocks copies what other BEs have.`,
     );
   });
+
+function describeLostStorage(v: ClusterView, node: BeNode): string {
+  const { host, service, machine, key, row } = node;
+  const data = machine?.be[service.name];
+  if (lacksTabletsThatLeaderCounts(node)) {
+    const folders = dataFoldersOf(service).map(folder => folder.host);
+    const empty =
+      data?.storage === 'partial'
+        ? `one of ${joinWithAnd(folders)} is`
+        : `${joinWithAnd(folders)} ${folders.length === 1 ? 'is' : 'are'}`;
+    return `The leader counts ${plural(row?.tablet_num ?? 0, 'tablet')} on ${service.name} on ${host.address}, but ${empty} empty.`;
+  }
+  // The leader shows a BE alive for some seconds after its stop.
+  const why =
+    v.rows === null || row?.alive === true ? null : whyGateFails({ kind: 'replaced-elsewhere', node: key }, v);
+  return `The storage of ${service.name} on ${host.address} was part of cluster ${data?.member || '(id unknown)'} and is empty now.${why === null ? '' : ` ${capitalize(why)}.`}`;
+}
+
+/** Returns a problem for each chosen node that is silent, and would start with an older copy of its data. */
+export const olderCopyProblems = memoize(({ frontends, backends }: ClusterView): readonly Problem[] =>
+  [...frontends, ...backends].flatMap(node => {
+    const copy = node.selected && node.answers !== true ? findOlderCopy(node) : null;
+    return copy === null ? [] : nodeProblem(node, 'E_OLDER_COPY', copy.says, copy.todo);
+  }),
+);
 
 /**
  * Returns the advice for a BE that has lost its storage. StarRocks copies the tablets of colocated tables only after

@@ -1,5 +1,6 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
+import type { PlannerIntent } from '../../base/verbs.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER, sshUserLacksRoot } from '../conditions/access.ts';
 import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
 import { CLOCK_MATCHES_FRONTENDS } from '../conditions/clock.ts';
@@ -22,7 +23,9 @@ import {
   isRunningWithLostData,
   nodeDataMatchesClusterId,
   type ReachedMachine,
+  type RunRequest,
   requestIncludesHost,
+  requestIncludesService,
   selectedMachines,
   staleFiles,
 } from '../world/cluster-view.ts';
@@ -39,40 +42,70 @@ import {
   undeclaredMembers,
 } from '../world/unmatched-members.ts';
 import type { ObservedMachine, World } from '../world/world.ts';
-import { dataMissingProblem, lostDataProblems, lostStorageProblems } from './lost-disks.ts';
+import { dataMissingProblem, lostDataProblems, lostStorageProblems, olderCopyProblems } from './lost-disks.ts';
 import { unmovableDataProblems } from './move-data.ts';
 import { addressChangeProblems } from './new-address.ts';
 import { planProblem } from './rule.ts';
 import { pendingVersionChange, versionProblems } from './upgrade.ts';
 
-/** A check that returns reasons to refuse a deploy. `chosen` are the reachable machines that the run may change. */
+/** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
 type Refusal = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Problem[];
 
 /** Finds the reasons against a deploy in the observation of one machine. */
 type MachineRefusal = (one: ReachedMachine, v: ClusterView) => readonly Problem[];
 
-/** Returns the problems for which the whole deploy is refused before it changes any machine. */
-export const deployRefusals = memoize((v: ClusterView): readonly Problem[] => {
-  const all = allDeployProblems(v);
+/** The most that a run does with nodes, from least to most demanding. It passes the guards of all earlier tasks too. */
+const RUN_TASKS = ['anything', 'start', 'restart', 'deploy'] as const;
+type RunTask = (typeof RUN_TASKS)[number];
+
+const TASK_BY_INTENT: Readonly<Record<PlannerIntent, RunTask>> = {
+  converge: 'deploy',
+  restart: 'restart',
+  reboot: 'restart',
+  start: 'start',
+  // These take nodes into the cluster or out of it, which must not happen to a BE whose disk is only missing.
+  register: 'start',
+  drop: 'start',
+  adopt: 'start',
+  stop: 'anything',
+  rebalance: 'anything',
+};
+
+const tasksOfRun = ({ intent }: RunRequest): readonly RunTask[] =>
+  RUN_TASKS.slice(0, RUN_TASKS.indexOf(TASK_BY_INTENT[intent]) + 1);
+
+/** Returns the problems for which the whole run is refused before it changes any machine. */
+export const refusalsOfRun = memoize((v: ClusterView): readonly Problem[] => {
+  const all = allProblems(v);
   if (all.length === 0 || !maySkipMachines(v)) return all;
-  const own = new Set(problemsOfEach(v).flatMap(({ broken, byHand }) => [...broken, ...byHand]));
+  const own = new Set(problemsOfSingleMachines(v).map(({ problem }) => problem));
   return all.every(one => own.has(one)) ? [] : all;
 });
 
 /** Returns the problems of single machines, which a deploy skips; [] if the whole deploy is refused. */
 export const problemsOfSkippedMachines = memoize((v: ClusterView): readonly PostponedChange[] =>
-  maySkipMachines(v) && deployRefusals(v).length === 0
-    ? problemsOfEach(v).flatMap(({ broken, byHand }) => [...broken.map(asFailingPostponedChange), ...byHand])
+  maySkipMachines(v) && refusalsOfRun(v).length === 0
+    ? problemsOfSingleMachines(v).map(({ problem, isBroken }) =>
+        isBroken ? asFailingPostponedChange(problem) : problem,
+      )
     : [],
 );
 
-function allDeployProblems(v: ClusterView): Problem[] {
+const problemsOfSingleMachines = (v: ClusterView): { readonly problem: Problem; readonly isBroken: boolean }[] => [
+  ...problemsOfEach(v).flatMap(({ broken, byHand }) =>
+    [...broken, ...byHand].map(problem => ({ problem, isBroken: broken.includes(problem) })),
+  ),
+  ...olderCopyProblems(v).map(problem => ({ problem, isBroken: true })),
+];
+
+function allProblems(v: ClusterView): Problem[] {
   const all = selectedMachines(v);
   const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
   // If machines belong to another cluster, report only that: their other problems would be about that cluster.
   if (others.length > 0) return others;
   const chosen = withRoot(all);
-  return movedPortsOnce([...notRoot(v, all), ...DEPLOY_CHECKS.flatMap(refuse => refuse(v, chosen))]);
+  const guards = tasksOfRun(v.request).flatMap(task => GUARDS[task]);
+  return movedPortsOnce([...notRoot(v, all), ...guards.flatMap(refuse => refuse(v, chosen))]);
 }
 
 /** All FEs share their ports, so a changed port is reported once, however many FEs there are. */
@@ -85,23 +118,11 @@ function movedPortsOnce(problems: Problem[]): Problem[] {
   return [once, ...problems.filter(one => !moved.includes(one))];
 }
 
-/** Returns the reasons that stop even a repair on the chosen machines. */
-export function repairRefusals(v: ClusterView): Problem[] {
-  const all = selectedMachines(v);
-  const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
-  if (others.length > 0) return others;
-  const chosen = withRoot(all);
-  const ofEach = chosen.flatMap(one => unmetConditions(v, one, [DOCKER_WORKS]));
-  return [
-    ...notRoot(v, all),
-    ...ofEach,
-    ...otherClusterId(v, chosen),
-    ...emptyByAnotherName(v, chosen),
-    ...addressChangeProblems(v),
-    ...lostStorageProblems(v, v.backends),
-    ...startsWithoutData(v).map(dataMissingProblem),
-  ];
-}
+/** Refuses to start a node without its data. Only a deploy can tell whether the cluster can do without that data. */
+const missingData: Refusal = v =>
+  v.request.intent === 'converge'
+    ? lostDataProblems(v)
+    : [...lostStorageProblems(v, v.backends), ...startsWithoutData(v).map(dataMissingProblem)];
 
 /** Returns the chosen nodes whose containers a repair would start with an empty data folder. */
 function startsWithoutData({ request: { intent }, frontends, backends }: ClusterView): ClusterNode[] {
@@ -120,7 +141,9 @@ function unmetConditions(
   conditions: readonly MachineCondition[],
 ): readonly Problem[] {
   const examined = { host, machine, fleet: v };
-  const needed = conditions.filter(({ before, on }) => tasksOf(host, machine, on).some(task => task === before));
+  const needed = conditions.filter(({ before, on }) =>
+    tasksOf(v.request, { host, machine }, on).some(task => task === before),
+  );
   return blockingConditionProblems(
     host.address,
     needed.flatMap(condition => evaluateCondition(condition, examined) ?? []),
@@ -128,21 +151,25 @@ function unmetConditions(
 }
 
 /**
- * Returns the tasks that a deploy has on this machine, which decide the conditions to check. For a condition on FEs,
- * only an FE's start counts as a start. Starting nodes without new files counts as a change only if `deploy_dir` is
+ * Returns the tasks that a run has on this machine, which decide the conditions to check. For a condition on FEs, only
+ * an FE's start counts as a start. Starting nodes without new files counts as a change only if `deploy_dir` is
  * unwritable, so that a broken data disk does not keep the machine's other nodes down.
  */
 function tasksOf(
-  host: CompiledHost,
-  machine: ObservedMachine,
+  request: RunRequest,
+  { host, machine }: ReachedMachine,
   on: MachineCondition['on'],
 ): readonly DeployTaskOnMachine[] {
+  const task = TASK_BY_INTENT[request.intent];
   const starts = nodeServicesOf(host).some(({ kind, name, digest }) => {
+    if (!requestIncludesService(request, name) || (on === 'fe' && kind !== 'fe')) return false;
     const container = machine.containers.find(({ service }) => service === name);
-    return (on !== 'fe' || kind === 'fe') && (container?.state !== 'running' || container.digest !== digest);
+    if (task === 'deploy') return container?.state !== 'running' || container.digest !== digest;
+    // Conditions judge what cluster.yaml declares, and a restart keeps the definition that the container has.
+    return task === 'restart' && container?.digest === digest;
   });
   const isClosed = machine.disks.some(({ path, access }) => path === host.deploy_dir && access !== 'writable');
-  const changes = staleFiles(host, machine).length > 0 || (starts && isClosed);
+  const changes = (task === 'deploy' && staleFiles(host, machine).length > 0) || (starts && isClosed);
   return ['anything', ...(changes ? (['change'] as const) : []), ...(starts ? (['start'] as const) : [])];
 }
 
@@ -202,12 +229,14 @@ function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
   if (before?.host === host && before.leaving === leaving && before.request === request) return before.problems;
   // A failed step on a machine without FE or BE does not harm the cluster, so its conditions are not checked.
   const isNeeded = !hasNoNodes(host) || leaving.some(({ address }) => address === host.address);
-  const undeclared = undeclaredContainers(one, v);
-  const lacking = isNeeded ? unmetConditions(v, one, PER_MACHINE_CONDITIONS) : [];
+  const isDeploy = TASK_BY_INTENT[request.intent] === 'deploy';
+  const undeclared = isDeploy ? undeclaredContainers(one, v) : [];
+  const conditions = isDeploy ? PER_MACHINE_CONDITIONS : CONDITIONS_OF_EXISTING_CONTAINERS;
+  const lacking = isNeeded || !isDeploy ? unmetConditions(v, one, conditions) : [];
   const problems = {
     ofAll: [...lacking.filter(blocksWholeDeploy), ...undeclared],
     broken: lacking.filter(one => !blocksWholeDeploy(one)),
-    byHand: isNeeded ? unmovableDataProblems(host, machine, request) : [],
+    byHand: isNeeded && isDeploy ? unmovableDataProblems(host, machine, request) : [],
   };
   problemCache.set(machine, { host, leaving, request, problems });
   return problems;
@@ -219,6 +248,11 @@ const blocksWholeDeploy = ({ code }: Problem): boolean => code === 'E_FOREIGN_ST
 /** Conditions that a normal observation of one machine can decide. */
 const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
   one => one.asks === null && one.before !== null && one !== NOT_IN_OTHER_CLUSTER && one !== CLOCK_MATCHES_FRONTENDS,
+);
+
+/** Leaves out what only a new container needs, such as Compose, free ports and the declared memory. */
+const CONDITIONS_OF_EXISTING_CONTAINERS = PER_MACHINE_CONDITIONS.filter(
+  one => one === DOCKER_WORKS || one.before !== 'anything',
 );
 
 /** Reports the machines whose SSH user lacks root rights, with one problem for each user name. */
@@ -237,7 +271,9 @@ function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Problem[] {
 
 /** Reports only the first clock problem: its sentence names both clocks, and either may be wrong. */
 const clocks: Refusal = (v, chosen) =>
-  chosen.flatMap(one => unmetConditions(v, one, [CLOCK_MATCHES_FRONTENDS])).slice(0, 1);
+  requestIncludesService(v.request, 'starrocks-fe')
+    ? chosen.flatMap(one => unmetConditions(v, one, [CLOCK_MATCHES_FRONTENDS])).slice(0, 1)
+    : [];
 
 /** Refuses to deploy while the cluster has members that neither cluster.yaml nor its history in git names. */
 const unknownMembers: Refusal = v =>
@@ -321,18 +357,28 @@ const emptyByAnotherName: Refusal = v =>
     ];
   });
 
-const DEPLOY_CHECKS: readonly Refusal[] = [
-  ofMachines,
-  clocks,
-  unknownMembers,
-  movedFrontendPorts,
-  versionProblems,
-  otherClusterId,
-  emptyByAnotherName,
-  addressChangeProblems,
-  lostDataProblems,
-  storageMismatchProblems,
-];
+/**
+ * The guards of all runs, by the task from which on they apply. Whether the cluster can spare a node, and whether that
+ * node could start again, is checked for each step: see `world/gates.ts`.
+ */
+const GUARDS: Readonly<Record<RunTask, readonly Refusal[]>> = {
+  anything: [
+    // The conditions of a machine depend on the task there.
+    ofMachines,
+    otherClusterId,
+    emptyByAnotherName,
+    addressChangeProblems,
+  ],
+  start: [missingData, olderCopyProblems],
+  restart: [clocks],
+  deploy: [
+    // Only a deploy makes the cluster follow cluster.yaml, so only a deploy minds what that file cannot ask for.
+    unknownMembers,
+    movedFrontendPorts,
+    versionProblems,
+    storageMismatchProblems,
+  ],
+};
 
 /** Returns the view in which machines with a problem of their own are not selected, so that a deploy skips them. */
 export const deselectMachinesWithProblems = memoize((v: ClusterView): ClusterView => {

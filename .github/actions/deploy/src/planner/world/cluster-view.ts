@@ -383,10 +383,32 @@ export const hasLostData = (node: ClusterNode): boolean => emptiedStorageFolders
 export const isRunningWithLostData = (node: ClusterNode): boolean => node.answers === true && hasLostData(node);
 
 /** Whether the BE was a member of a cluster and its storage is empty: a disk is not mounted, or the data is lost. */
-export function hasLostAllStorage({ selected, machine, service, answers }: BeNode): boolean {
+export function hasLostAllStorage(node: BeNode): boolean {
+  const { selected, machine, service, answers } = node;
   const data = machine?.be[service.name];
+  if (selected && lacksTabletsThatLeaderCounts(node)) return true;
   return selected && answers !== true && data?.storage === 'empty' && data.member !== null;
 }
+
+/**
+ * Whether the leader counts tablets on a BE that has an empty storage folder, and whose machine has no record of it, as
+ * after a new installation of Linux. False with `disks_lost: true`, because such a machine has nothing to forget.
+ */
+export function lacksTabletsThatLeaderCounts(node: BeNode): boolean {
+  const { machine, service, host, row } = node;
+  if (machine === null || (row?.tablet_num ?? 0) === 0 || host.disks_lost === true || !isAtRest(node)) return false;
+  const data = machine.be[service.name];
+  return data?.storage !== 'whole' && (data?.member ?? null) === null;
+}
+
+/**
+ * Whether nothing runs that could have changed the node's folders since its machine was observed. Only then can they be
+ * compared with the leader's row, which is newer. A container that a person has made may have other folders.
+ */
+export const isAtRest = (node: ClusterNode): boolean =>
+  node.answers !== true &&
+  !isContainerRunning(node) &&
+  node.machine?.by_hand.some(({ service }) => service === node.service.name) === false;
 
 /** Whether no deploy has reached the node yet: it has neither a container nor data, and never was a member. */
 export function wasNodeNeverDeployed({ machine, service, container, row }: ClusterNode): boolean {

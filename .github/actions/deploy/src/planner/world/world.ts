@@ -372,6 +372,20 @@ export interface FeData {
   readonly name?: string;
   readonly role?: 'FOLLOWER' | 'OBSERVER';
   readonly state: FeState;
+  /** Absent if the machine knows this as the metadata with which the FE last ran. */
+  readonly doubtful?: readonly DoubtfulFolder[];
+}
+
+/** A folder with data of a node, which may be an older copy than the node last ran with. */
+export interface DoubtfulFolder {
+  /** The folder that holds the stamp: a storage folder, or `image/` of the metadata. */
+  readonly path: string;
+  /**
+   * `stamp`: state/ has this stamp, and the folder a lower one. `write`: the machine has no record of the node, and
+   * the last write in the folder was at this time. Both are seconds since 1970.
+   */
+  readonly by: 'stamp' | 'write';
+  readonly seconds: number;
 }
 
 /**
@@ -408,6 +422,8 @@ export interface BeData {
   readonly member: string | null;
   /** Storage folders that had data and are empty now; absent if there are none. */
   readonly lost?: readonly LostFolder[];
+  /** Absent if the machine knows these as the folders with which the BE last ran. */
+  readonly doubtful?: readonly DoubtfulFolder[];
   /** Tablets that the BE held when this tool began its drain, and the seconds since then; absent without a drain. */
   readonly drain?: { readonly tablets: number; readonly seconds: number };
   /** Addresses of the FEs that a run has asked to blacklist the BE; absent once the run has removed the entries. */

@@ -200,15 +200,24 @@ newest() {
   [ "$highest" = -1 ] || told="$told$word $highest$line_end"
 }
 
+# age FOLDER STATE: adds the stamps of both to `told` (see the entrypoints), and the times at which a node wrote near the
+# folder if the machine has no record of that node
+age() {
+  first "$1/starrocks-ha.stamp"
+  told="${told}age $1$line_end$line,"
+  first "$2/starrocks-ha.stamp"
+  [ -e "$2/member" ] || line=,$(find "${1%/image}/" -maxdepth 2 -printf '%Ts\n' 2>/dev/null | sort -n | tail -n 1)
+  told=$told$line$line_end
+}
+
 look_fe() { # META STATE COPY
+  told="meta empty$line_end"
   if [ -s "$1/image/ROLE" ] && [ -s "$1/image/VERSION" ] && journalled "$1/bdb"; then
-    told='meta whole'
+    told="meta whole$line_end"
+    age "$1/image" "$2"
   elif filled "$1"; then
-    told='meta partial'
-  else
-    told='meta empty'
+    told="meta partial$line_end"
   fi
-  told=$told$line_end
   # Since 3.5 the image is only in image/v2 (GlobalStateMgr.saveImage).
   newest image "$1"/image/image.[0-9]* "$1"/image/v2/image.[0-9]*
   newest storage-image "$1"/image/starmgr/image.[0-9]*
@@ -248,7 +257,7 @@ look_be() { # NAME STATE COPY COUNT FOLDER...
   [ -z "$line" ] || told="${told}drain $line $(date +%s)$line_end"
   first "$2/blacklisted"
   [ -z "$line" ] || told="${told}blacklisted $line$line_end"
-  service=$1 name=storage left=$4
+  service=$1 state=$2 name=storage left=$4
   shift 4
   while [ "$left" -gt 0 ]; do
     lies "$service" "$name" "$1"
@@ -257,6 +266,7 @@ look_be() { # NAME STATE COPY COUNT FOLDER...
     first "$lies/cluster_id"
     id=${line%%[!0-9]*}
     told="${told}folder ${id:--}$line_end"
+    [ -z "$id" ] || age "$lies" "$state"
     if [ -z "$id" ] && [ -n "$carried" ] && unmounted "$lies"; then told="${told}unmounted $1$line_end"; fi
     number=${name#storage} number=${number#-} name=storage-$((${number:-0} + 1))
     left=$((left - 1))

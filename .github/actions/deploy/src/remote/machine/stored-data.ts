@@ -4,6 +4,7 @@ import {
   type BeData,
   type DataFolderCopy,
   type Disk,
+  type DoubtfulFolder,
   type FeData,
   type LostFolder,
   type ObservedMachine,
@@ -24,6 +25,7 @@ export function parseFeData(text: string): FeData {
       storage_image: value('storage-image') === null ? null : Number(value('storage-image')),
     }),
     ...roleOf(text),
+    ...doubtsOf(text, () => value('joining') === null),
     state: {
       member: value('member'),
       joining: value('joining') !== null,
@@ -35,6 +37,22 @@ export function parseFeData(text: string): FeData {
       ...(/^switch reads_newer true$/m.test(text) && { reads_newer: true }),
     },
   };
+}
+
+/**
+ * Finds the data folders that may be older copies.
+ * @param text for each folder with data, `age <folder>` and a line `<its stamp>,<that of state/>[,<its last write>]`
+ * @param wasUsed whether the node has run with the nth of these folders. A new one has no stamp yet.
+ */
+function doubtsOf(text: string, wasUsed: (nth: number) => boolean): Pick<FeData, 'doubtful'> {
+  const doubtful = [...text.matchAll(/^age (\/.*)\n(.*)$/gm)].flatMap(
+    ([, path = '', line = ''], nth): DoubtfulFolder[] => {
+      const [own = 0, kept = 0, written = 0] = line.split(',').map(word => (/^\d+$/.test(word) ? Number(word) : 0));
+      if (written > 0) return [{ path, by: 'write', seconds: written }];
+      return own < kept && wasUsed(nth) ? [{ path, by: 'stamp', seconds: kept }] : [];
+    },
+  );
+  return doubtful.length === 0 ? {} : { doubtful };
 }
 
 function roleOf(text: string): Pick<FeData, 'name' | 'role'> {
@@ -67,10 +85,13 @@ export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeD
   const ids = [...text.matchAll(/^folder (.+)$/gm)].flatMap(match => match[1] ?? []);
   const carried = ids.filter(id => id !== '-');
   const storage = carried.length === 0 ? 'empty' : carried.length === ids.length ? 'whole' : 'partial';
-  const lost = lostFolders(
+  const folders = storageFolders(
     text,
     ids,
     host.be.find(be => be.name === name),
+  );
+  const lost = folders.flatMap(({ path, unmounted, hadData, hasData }) =>
+    hadData && !hasData ? { path, unmounted } : [],
   );
   const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
   const drain = { tablets: Number(tablets), seconds: Math.max(0, Number(now) - Number(since)) };
@@ -82,23 +103,33 @@ export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeD
       cluster_id: carried[0] ?? null,
       member: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
       ...(lost.length === 0 ? {} : { lost }),
+      ...doubtsOf(text, nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true),
       ...(tablets === undefined ? {} : { drain }),
       ...(blacklisted_on === undefined ? {} : { blacklisted_on }),
     },
   ];
 }
 
+interface StorageFolder extends LostFolder {
+  /** The machine has recorded that the BE ran with data in this folder. */
+  readonly hadData: boolean;
+  readonly hasData: boolean;
+}
+
 /**
- * Returns the storage folders that a BE has used before, and that no longer hold a cluster id.
+ * Returns the storage folders of a BE.
  * @param ids the cluster id in each storage folder, in the service's order; `-` for a folder without one
  */
-function lostFolders(text: string, ids: readonly string[], be: BeService | undefined): LostFolder[] {
+function storageFolders(text: string, ids: readonly string[], be: BeService | undefined): StorageFolder[] {
   const lines = (word: string) => [...text.matchAll(new RegExp(`^${word} (/.+)$`, 'gm'))].map(([, path = '']) => path);
   const carried = new Set(lines('carried').map(path => basename(path)));
   const unmounted = lines('unmounted');
-  return (be?.folders.filter(folder => folder.use === 'storage') ?? [])
-    .filter((folder, at) => ids[at] === '-' && carried.has(basename(folder.container)))
-    .map(({ host: path }) => ({ path, unmounted: unmounted.includes(path) }));
+  return (be?.folders.filter(folder => folder.use === 'storage') ?? []).map(({ host: path, container }, at) => ({
+    path,
+    unmounted: unmounted.includes(path),
+    hadData: carried.has(basename(container)),
+    hasData: ids[at] !== '-',
+  }));
 }
 
 /**

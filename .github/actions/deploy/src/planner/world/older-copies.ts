@@ -1,0 +1,38 @@
+import { shellQuote } from '../../base/shell-text.ts';
+import { type ClusterNode, isAtRest } from './cluster-view.ts';
+import { parseStarRocksTime } from './member-rows.ts';
+
+/*
+ * A node that once ran without its disk has left a copy of its data below the mount point. That copy looks whole, and
+ * comes to light whenever the disk is missing again. Two witnesses tell it from the right folder: the stamp that each
+ * start leaves in the data and in state/, and, if the machine has lost state/, the leader's last heartbeat.
+ */
+
+/**
+ * The longest time between the last write in a folder and the last heartbeat of the node that used it. A BE writes a
+ * test file every 5 s (DataDir::health_check), an FE's journal gets a timestamp every 10 s, and a loss of power takes
+ * the times of the last 30 s.
+ */
+const MAX_IDLE_SECONDS = 60;
+
+export interface OlderCopy {
+  readonly says: string;
+  readonly todo: string;
+}
+
+/** Describes a data folder that is older than the one with which the node last ran; null if none is known to be. */
+export function findOlderCopy(node: ClusterNode): OlderCopy | null {
+  const { machine, service, row, host } = node;
+  const data = service.kind === 'fe' ? machine?.fe : machine?.be[service.name];
+  for (const { path, by, seconds } of data?.doubtful ?? []) {
+    const heard = isAtRest(node) ? parseStarRocksTime(row?.last_heartbeat ?? '') / 1000 : Number.NaN;
+    if (by === 'write' && !(heard - seconds > MAX_IDLE_SECONDS)) continue;
+    const folder = service.kind === 'fe' ? path.replace(/\/image$/, '') : path;
+    const accept = `echo ${by === 'write' ? heard : seconds} | sudo tee ${shellQuote(`${path}/starrocks-ha.stamp`)}`;
+    return {
+      says: `${folder} on ${host.address} holds an older copy of the data than ${service.name} last ran with.`,
+      todo: `If a disk is not mounted there, mount it. If this folder is the right one, run \`${accept}\` there: StarRocks then copies what it lacks from other nodes, and the rest is lost.`,
+    };
+  }
+  return null;
+}

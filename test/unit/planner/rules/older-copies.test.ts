@@ -1,0 +1,70 @@
+import { describe, expect, it } from 'vitest';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import type { DoubtfulFolder, World } from '#deploy/planner/world/world.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  heardAt,
+  meets,
+  plannedSteps,
+  stopped,
+  story,
+  withContainer,
+  withMachine,
+} from '../plan/worlds.ts';
+
+const three = cluster([{}, {}, {}]);
+const HOST = '10.0.0.3';
+const HEARD = '2026-01-01 12:00:00';
+const heard = Date.parse('2026-01-01T12:00:00Z') / 1000;
+
+describe.each([
+  ['starrocks-fe', '/data1/meta/image'],
+  ['starrocks-be', '/data1/be'],
+] as const)('an older copy of the data of %s', (service, path) => {
+  const down = stopped(heardAt(deployed(three), HEARD), HOST, service);
+  const doubting = (doubt: Omit<DoubtfulFolder, 'path'>, world: World = down): World =>
+    withMachine(world, HOST, machine => {
+      const doubtful = [{ path, ...doubt }];
+      const data = { storage: 'whole', cluster_id: 'new', member: 'new', doubtful } as const;
+      return service === 'starrocks-fe'
+        ? { ...machine, fe: { ...machine.fe, doubtful } }
+        : { ...machine, be: { [service]: data } };
+    });
+  const byStamp = doubting({ by: 'stamp', seconds: 100 });
+
+  it('is not started if state/ has a higher stamp', () => {
+    expect(makePlan(three, byStamp, everything)).toMatchObject({ waves: [], problems: [] });
+    expect(makePlan(three, byStamp, everything).waiting).toMatchSnapshot([
+      { code: 'E_OLDER_COPY', host: HOST, broken: true },
+    ]);
+    expect(story(three, byStamp, { ...everything, intent: 'start' })).toEqual([['E_OLDER_COPY']]);
+  });
+
+  it('is not started on a machine that has lost state/, if the leader heard the node long after its last write', () => {
+    const { waves, waiting } = makePlan(three, doubting({ by: 'write', seconds: heard - 61 }), everything);
+    expect(waves).toEqual([]);
+    expect(waiting).toMatchObject([{ code: 'E_OLDER_COPY', hint: expect.stringContaining(`echo ${heard} `) }]);
+  });
+
+  it('is not what the node wrote to until its last heartbeat', () => {
+    expect(story(three, doubting({ by: 'write', seconds: heard - 60 }))).toEqual([[`start ${service} on ${HOST}`]]);
+  });
+
+  it('is not assumed of a node that runs, whose machine may have been observed long before its row', () => {
+    const starting = withContainer(down, HOST, service, { state: 'running', health: 'starting' });
+    expect(story(three, doubting({ by: 'write', seconds: heard - 600 }, starting))).toEqual([]);
+  });
+
+  it('holds back no other machine', () => {
+    const desired = cluster([{ app: 'x' }, {}, {}]);
+    expect(story(desired, meets(desired, byStamp)).flat()).toContain('refresh files on 10.0.0.1');
+  });
+
+  it('is known to the proof', () => {
+    const violations = invariantViolations(three, { world: byStamp, away: {} }, plannedSteps(three, down));
+    expect(violations).toEqual([expect.stringContaining('older copy')]);
+  });
+});
