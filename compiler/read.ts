@@ -142,6 +142,7 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
     fe_ports: ports.fe,
     shared_data: sharedDataBucket(draft),
     backup: backupSettingsOf(draft),
+    accept_warnings: [...new Set(settings.accept_warnings.filter(name => name !== null))],
     user: deployUserOf(draft),
     password_env: passwordVariable(draft),
     images: {

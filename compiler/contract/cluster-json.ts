@@ -191,6 +191,8 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly password_env: string | null;
   /** If false, a deploy stops rather than restart a node while StarRocks jobs are running. Absent otherwise. */
   readonly interrupt_jobs?: false;
+  /** Names of the health checks whose warnings nobody is told; absent if there are none. */
+  readonly accept_warnings?: readonly string[];
   /** Global variables of SQL, by name; absent if cluster.yaml has none. */
   readonly variables?: Readonly<Record<string, string>>;
   /** If true, the deploy sends the Docker images to the machines over SSH. Absent if the machines pull them. */

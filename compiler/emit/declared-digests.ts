@@ -15,6 +15,7 @@ const KEYS_WITHOUT_RESTART = {
     'kafka_host',
     'allow_outage',
     'interrupt_jobs',
+    'accept_warnings',
     'timeouts',
     'monitoring',
     'clients',

@@ -56,6 +56,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
     password_env: cluster.password_env,
     allow_outage: cluster.allow_outage,
     ...(!cluster.interrupt_jobs && { interrupt_jobs: false as const }),
+    ...(cluster.accept_warnings.length > 0 && { accept_warnings: cluster.accept_warnings }),
     ...(Object.keys(cluster.variables).length > 0 && { variables: cluster.variables }),
     ...(cluster.images.over_ssh && { images_over_ssh: true as const }),
     ...(cluster.registry_login !== null && { registry_login: cluster.registry_login }),

@@ -9,7 +9,7 @@ import type {
 } from '../contract/cluster-json.ts';
 import type { BePorts, ClientsValues, ClusterValues, HostValues, MonitoringValues } from '../schema/cluster-yaml.ts';
 
-type ReplacedClusterKey = 'cluster' | 'starrocks' | 'master_host' | 'images';
+type ReplacedClusterKey = 'cluster' | 'starrocks' | 'master_host' | 'images' | 'accept_warnings';
 type ClusterJsonKey = 'version' | 'master_host' | 'fe_ports' | 'password_env';
 
 /**
@@ -22,6 +22,8 @@ export interface Cluster extends Omit<ClusterValues, ReplacedClusterKey>, Pick<C
   readonly shared_data: BucketSettings | null;
   /** Where and how often backups are made; null if there are none. */
   readonly backup: BackupSettings | null;
+  /** Names of the health checks whose warnings nobody is told. */
+  readonly accept_warnings: readonly string[];
   /** The StarRocks user for deploys. */
   readonly user: string;
   readonly images: {

@@ -1,4 +1,5 @@
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { checkAcceptedWarnings } from './accepted-warnings.ts';
 import { checkHostAddresses } from './addresses.ts';
 import { checkBackupSettings } from './backup.ts';
 import { checkConf } from './conf.ts';
@@ -34,6 +35,7 @@ const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = 
   checkSharedData,
   checkBackupSettings,
   checkMonitoring,
+  checkAcceptedWarnings,
   checkProxy,
   checkVersion,
   checkImages,

@@ -8,6 +8,91 @@ groups:
         expr: |-
           count by (cluster) (up{cluster="analytics"})
 
+      - alert: StarRocksCheckpointStandsStill
+        expr: |-
+          starrocks_fe_meta_log_count{cluster="analytics"} > 100000
+            and on (host) node_info{cluster="analytics", type="is_master"}
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader on {{ $labels.host }} has written {{ $value | printf \"%.0f\" }} journal entries since its last image."
+          description: "Look for `checkpoint` in fe.log of each FE. An image needs a second copy of the metadata in the heap: raise `fe_heap` if that is scarce."
+
+      # The first part finds an FE that does not receive the journal, the second one that does not apply it.
+      - alert: StarRocksFollowerBehind
+        expr: |-
+          starrocks_fe_max_journal_id{cluster="analytics"}
+            < on (cluster) group_left max by (cluster) (starrocks_fe_max_journal_id{cluster="analytics"} offset 5m)
+          or
+          (rate(starrocks_fe_edit_log_read{cluster="analytics"}[10m]) == 0
+            and on (cluster) max by (cluster) (delta(starrocks_fe_max_journal_id{cluster="analytics"}[10m])) > 0
+            unless on (host) node_info{cluster="analytics", type="is_master"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The metadata of the FE on {{ $labels.host }} is more than 5 minutes behind the leader."
+          description: "Stop no other FE until it has caught up. If it stays behind, look for a slow disk under its metadata and a slow network to the leader."
+
+      # The lowest value of a while is near to what a collection leaves.
+      - alert: StarRocksHeapFull
+        expr: |-
+          min_over_time(jvm_heap_size_bytes{cluster="analytics", type="used"}[10m])
+            / ignoring (type) jvm_heap_size_bytes{cluster="analytics", type="max"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The heap of the FE on {{ $labels.host }} has stayed {{ $value | humanizePercentage }} full for 10 minutes."
+          description: "Raise `fe_heap` under `resources`, and deploy."
+
+      - alert: StarRocksConnectionsScarce
+        expr: |-
+          starrocks_fe_connection_total{cluster="analytics"} >= 0.8 * 4096
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The FE on {{ $labels.host }} has {{ $value }} of 4096 connections in use."
+          description: "Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy."
+
+      # Up to 90 % the data cache may fill the disk: above that it gives way (disk_high_level of the BE).
+      - alert: StarRocksDiskFilling
+        expr: |-
+          1 - starrocks_be_disks_avail_capacity{cluster="analytics"} / starrocks_be_disks_total_capacity{cluster="analytics"} > 0.9
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.service }} on {{ $labels.host }} is {{ $value | humanizePercentage }} full ({{ $labels.path }} in the container)."
+          description: "Drop tables or partitions with `DROP … FORCE`, which skips the recycle bin. Or add a disk to `be.storage`, or a machine, and deploy."
+
+      # These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).
+      - alert: StarRocksDiskFull
+        expr: |-
+          starrocks_be_disks_avail_capacity{cluster="analytics"} < 100 * 2^30
+            and starrocks_be_disks_avail_capacity{cluster="analytics"} / starrocks_be_disks_total_capacity{cluster="analytics"} < 0.05
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.service }} on {{ $labels.host }} has {{ $value | humanize1024 }}B left, and StarRocks loads nothing more into it ({{ $labels.path }} in the container)."
+          description: "Drop tables or partitions with `DROP … FORCE`, which skips the recycle bin. Or add a disk to `be.storage`, or a machine, and deploy."
+
+      # A BE reports the state of its disks for the first time a minute after its start.
+      - alert: StarRocksDiskBroken
+        expr: |-
+          starrocks_be_disks_state{cluster="analytics"} == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.service }} on {{ $labels.host }} no longer uses a disk, because it cannot read or write it ({{ $labels.path }} in the container)."
+          description: "Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk."
+
+      - alert: StarRocksTooManyVersions
+        expr: |-
+          starrocks_be_max_tablet_rowset_num{cluster="analytics"} >= 0.5 * 1000
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A tablet of {{ $labels.service }} on {{ $labels.host }} has {{ $value }} of at most 1000 versions."
+          description: "Load in fewer and larger batches, and look for `compaction` in be.WARNING. To gain time, raise `tablet_max_versions` under `be_conf` and deploy."
+
       - alert: StarRocksNoLeader
         expr: |-
           count by (cluster) (up{cluster="analytics", service="starrocks-fe"})
@@ -25,22 +110,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The FE on {{ $labels.host }} has not answered for 2 minutes."
-          description: "Run `npm run repair -- diagnose --hosts {{ $labels.host }}` for the cause. `npm run deploy` starts an FE that is stopped."
-
-      # The first part finds an FE that does not receive the journal, the second one that does not apply it.
-      - alert: StarRocksFollowerBehind
-        expr: |-
-          starrocks_fe_max_journal_id{cluster="analytics"}
-            < on (cluster) group_left max by (cluster) (starrocks_fe_max_journal_id{cluster="analytics"} offset 5m)
-          or
-          (rate(starrocks_fe_edit_log_read{cluster="analytics"}[10m]) == 0
-            and on (cluster) max by (cluster) (delta(starrocks_fe_max_journal_id{cluster="analytics"}[10m])) > 0
-            unless on (host) node_info{cluster="analytics", type="is_master"})
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The metadata of the FE on {{ $labels.host }} is more than 5 minutes behind the leader."
-          description: "Run `npm run repair -- diagnose --hosts {{ $labels.host }}`. Look for a slow disk under its metadata and a slow network to the leader. Do not restart another FE until this one has caught up."
+          description: "Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts an FE that is stopped."
 
       # A BE with many tablets needs minutes to start.
       - alert: StarRocksBeDown
@@ -50,7 +120,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} has not answered for 5 minutes."
-          description: "Run `npm run repair -- diagnose --hosts {{ $labels.host }}` for the cause. `npm run deploy` starts a BE that is stopped."
+          description: "Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts a BE that is stopped."
 
       - alert: StarRocksBeWithoutHeartbeat
         expr: |-
@@ -63,37 +133,6 @@ groups:
         annotations:
           summary: "All BEs and compute nodes of {{ $labels.cluster }} answer, but the leader on {{ $labels.host }} gets no heartbeat from {{ $value }} of them and does not use them."
           description: "Run `npm run status`: it shows which node is not alive. Look for a firewall between the leader and heartbeat_service_port of that node."
-
-      # Up to 90 % the data cache may fill the disk: above that it gives way (disk_high_level of the BE).
-      - alert: StarRocksDiskFilling
-        expr: |-
-          1 - starrocks_be_disks_avail_capacity{cluster="analytics"} / starrocks_be_disks_total_capacity{cluster="analytics"} > 0.9
-        for: 15m
-        labels: { severity: warning }
-        annotations:
-          summary: "The disk of {{ $labels.service }} on {{ $labels.host }} is {{ $value | humanizePercentage }} full ({{ $labels.path }} in the container)."
-          description: "Drop tables or partitions that nobody needs, or add a machine to `cluster.yaml` and run `npm run deploy`: StarRocks moves tablets to it."
-
-      # These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).
-      - alert: StarRocksDiskFull
-        expr: |-
-          starrocks_be_disks_avail_capacity{cluster="analytics"} < 100 * 2^30
-            and starrocks_be_disks_avail_capacity{cluster="analytics"} / starrocks_be_disks_total_capacity{cluster="analytics"} < 0.05
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "The disk of {{ $labels.service }} on {{ $labels.host }} has {{ $value | humanize1024 }}B left, and StarRocks loads nothing more into it ({{ $labels.path }} in the container)."
-          description: "Drop tables or partitions that nobody needs with `DROP … FORCE`, which skips the recycle bin. Then add a machine to `cluster.yaml` and run `npm run deploy`."
-
-      # A BE reports the state of its disks for the first time a minute after its start.
-      - alert: StarRocksDiskBroken
-        expr: |-
-          starrocks_be_disks_state{cluster="analytics"} == 0
-        for: 5m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.service }} on {{ $labels.host }} no longer uses a disk, because it cannot read or write it ({{ $labels.path }} in the container)."
-          description: "Run `npm run repair -- logs --hosts {{ $labels.host }}` and look at the disk. StarRocks restores the replicas on other disks."
 
       # Releases before 3.5.6 do not have these metrics, and the rule never fires there.
       # A drain moves tablets by the same means, so the rule is silent during one.

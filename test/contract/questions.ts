@@ -1,9 +1,11 @@
+import { healthMetricNames } from '#compiler/health/health-checks.ts';
 import { createUserStatements } from '#deploy/remote/starrocks/deploy-user.ts';
 import {
   SHOW_GLOBAL_VARIABLES,
   SHOW_VERBOSE_VARIABLES,
   setGlobalStatement,
 } from '#deploy/remote/starrocks/global-variables.ts';
+import { beMetricsStatement } from '#deploy/remote/starrocks/read-metrics.ts';
 import { mutableBeSettingsStatement } from '#deploy/remote/starrocks/read-settings.ts';
 import { showPartitionsStatement, showReplicaStatusStatement } from '#deploy/remote/starrocks/replicas.ts';
 import { sessionStatement } from '#deploy/remote/starrocks/session-variables.ts';
@@ -163,11 +165,12 @@ const SETTINGS: readonly Question[] = [
     where: ['NAME', /^(local_library_dir|s3_compatible_fs_list|plugin_path|datacache_skip_read_factor|min_file_.*)$/],
   },
   {
-    sql: `${mutableBeSettingsStatement(['sys_log_level', 'be_port', 'no_such'])} LIMIT 1000000`,
+    sql: mutableBeSettingsStatement(['sys_log_level', 'be_port', 'no_such']),
     values: 'NAME VALUE DEFAULT',
     forms: 'BE_ID',
     where: ['NAME', /^(sys_log_level|be_port|tablet_max_versions|streaming_load_max_mb|write_buffer_size)$/],
   },
+  { sql: beMetricsStatement(healthMetricNames('be')), values: 'NAME LABELS', forms: 'BE_ID VALUE' },
 ];
 
 const someVariables = {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { alertRules } from '#compiler/monitoring/alerts.ts';
+import { healthAlertRules } from '#compiler/monitoring/alerts.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
 import { bootstrap, type Machine, openSite, type Site, until } from '../stand-in/machine.ts';
 import { describeWithPrometheus, Prometheus } from './prometheus.ts';
@@ -130,6 +130,19 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     );
   });
 
+  it('fires for a checkpoint that stands still, a full heap, scarce connections and too many versions', async () => {
+    play(one, 'fe', { starrocks_fe_meta_log_count: 9e6 });
+    play(two, 'fe', { 'jvm_heap_size_bytes{type="used"}': 0.98 * 2 ** 30 });
+    play(three, 'fe', { starrocks_fe_connection_total: 4000 });
+    play(one, 'be', { starrocks_be_max_tablet_rowset_num: 600 });
+    await untilFired(
+      'StarRocksCheckpointStandsStill',
+      'StarRocksHeapFull',
+      'StarRocksConnectionsScarce',
+      'StarRocksTooManyVersions',
+    );
+  });
+
   it('fires when a machine is lost, and its tablets lack a replica', async () => {
     for (const machine of [one, two, three]) for (const kind of ['fe', 'be'] as const) play(machine, kind, {});
     await one.sql(`CANCEL DECOMMISSION BACKEND "${leaving.heartbeat}"`);
@@ -153,6 +166,8 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
   });
 
   it('has fired every alert by now', () => {
-    expect(alertRules('sandbox').filter(({ name }) => !caused.has(name))).toEqual([]);
+    expect(
+      healthAlertRules({ name: 'sandbox', hosts: [], accept_warnings: [] }).filter(({ name }) => !caused.has(name)),
+    ).toEqual([]);
   });
 });

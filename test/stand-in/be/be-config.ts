@@ -1,4 +1,4 @@
-import { confValueKind } from '#compiler/releases/known-settings.ts';
+import { confValueKind, knownConfKeys } from '#compiler/releases/known-settings.ts';
 import { BE_FLOAT_SETTINGS, mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
 import { scaled } from '../process/pace.ts';
 import { isAtLeast } from '../process/release.ts';
@@ -96,16 +96,19 @@ function dieOf(name: string, value: string | undefined): void {
 export class LiveConfig {
   readonly #values: Map<string, string>;
   readonly #known: ReadonlyMap<string, Type>;
+  /** The lines of its conf file that StarRocks knows. */
+  readonly #written: ReadonlyMap<string, string>;
 
   constructor(conf: ReadonlyMap<string, string>, release: string) {
     const names = mutableSettings('be', release);
     this.#known = typesOf(release);
+    this.#written = new Map([...conf].filter(([name]) => knownConfKeys.be_conf.has(name)));
     this.#values = new Map(names.map(name => [name, conf.get(name) ?? settingDefault('be', name, release) ?? '']));
     for (const [name, value] of conf) dieOf(name, value);
   }
 
   get(name: string): string | undefined {
-    return this.#values.get(name);
+    return this.#values.get(name) ?? this.#written.get(name);
   }
 
   /** Returns what the BE says to a name or value that it refuses (configbase.cpp); null if it has taken it. */

@@ -1,3 +1,5 @@
+import type { Sample } from '../wire/sample.ts';
+
 /** `starrocks_be --cn` is a compute node. */
 export type NodeType = 'BE' | 'CN';
 
@@ -49,6 +51,8 @@ export interface ConfigQuestion {
 export interface ConfigAnswer {
   readonly values: Readonly<Record<string, string>>;
   readonly refused: string | null;
+  /** What the BE measures now, for information_schema.be_metrics. */
+  readonly metrics: readonly Sample[];
 }
 
 /** A folder of storage_root_path, in bytes. */

@@ -15,6 +15,7 @@ import type {
   Setting,
 } from './heartbeat-message.ts';
 import { SHUTTING_DOWN } from './heartbeat-message.ts';
+import { beSamples } from './metrics.ts';
 import { disksOf, readClusterId, type StoragePath, writeClusterId } from './storage.ts';
 
 export interface BackendProcess {
@@ -81,13 +82,18 @@ function strangeHost(wanted: string, localhost: string, own: string): string | n
   return address === own ? null : 'Unmatched backend ip';
 }
 
-function configure({ live }: BackendProcess, { names, set }: ConfigQuestion): ConfigAnswer {
+function configure(be: BackendProcess, { names, set }: ConfigQuestion): ConfigAnswer {
+  const { live } = be;
   const refused = Object.entries(set).map(([name, value]) => live.set(name, value));
   const found = names.flatMap(name => {
     const value = live.get(name);
     return value === undefined ? [] : [[name, value] as const];
   });
-  return { values: Object.fromEntries(found), refused: refused.find(one => one !== null) ?? null };
+  return {
+    values: Object.fromEntries(found),
+    refused: refused.find(one => one !== null) ?? null,
+    metrics: beSamples(be),
+  };
 }
 
 function report(be: BackendProcess): HeartbeatAnswer {

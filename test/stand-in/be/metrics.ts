@@ -36,14 +36,21 @@ const families: readonly Family[] = [
   ['starrocks_be_disks_total_capacity', 'gauge', disks(({ total }) => total)],
   ['starrocks_be_disks_avail_capacity', 'gauge', disks(({ free }) => free)],
   ['starrocks_be_disks_state', 'gauge', disks(() => 1)],
+  ['starrocks_be_max_tablet_rowset_num', 'gauge', one(3)],
 ];
+
+/** Returns the values of all metrics. */
+export function beSamples(be: BackendProcess): Sample[] {
+  const wanted = wantedValues();
+  return families.flatMap(([name, , samples]) => samples(be).map(([labels, value]) => wanted({ name, labels, value })));
+}
 
 /** Returns what GET /metrics answers (metrics_action.cpp). */
 export function beMetrics(be: BackendProcess): string {
-  const wanted = wantedValues();
-  const lines = families.flatMap(([name, type, samples]) => [
+  const samples = beSamples(be);
+  const lines = families.flatMap(([name, type]) => [
     `# TYPE ${name} ${type}`,
-    ...samples(be).map(([labels, value]) => sampleText(wanted({ name, labels, value }))),
+    ...samples.filter(one => one.name === name).map(sampleText),
   ]);
   return `${lines.join('\n')}\n`;
 }

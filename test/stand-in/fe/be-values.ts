@@ -37,6 +37,19 @@ export async function runningBeRows(fe: FrontendProcess, names: readonly string[
   return { columns: ['BE_ID', 'NAME', 'VALUE', 'DEFAULT'], rows: (await Promise.all(rows)).flat() };
 }
 
+/** Rows of information_schema.be_metrics (schema_be_metrics_scanner.cpp). */
+export async function beMetricRows(fe: FrontendProcess, names: readonly string[]): Promise<Table> {
+  const rows = (fe.replication.state?.backends ?? []).map(async ({ id }) => {
+    const answer = await ask(fe, String(id), { names: [], set: {} });
+    return (answer?.metrics ?? []).flatMap(({ name, labels, value }) => {
+      const short = name.replace('starrocks_be_', '');
+      const listed = Object.entries(labels).map(pair => pair.join('='));
+      return names.includes(short) ? [[String(id), short, listed.join(','), String(value)]] : [];
+    });
+  });
+  return { columns: ['BE_ID', 'NAME', 'LABELS', 'VALUE'], rows: (await Promise.all(rows)).flat() };
+}
+
 /** An UPDATE of information_schema.be_configs. */
 export async function setBeValue(fe: FrontendProcess, id: string, name: string, value: string): Promise<void> {
   const answer = await ask(fe, id, { names: [], set: { [name]: value } });

@@ -1,5 +1,5 @@
-import { confValueKind } from '#compiler/releases/known-settings.ts';
-import { mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
+import { confValueKind, knownConfKeys } from '#compiler/releases/known-settings.ts';
+import { isMutableSetting, mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
 import { isAtLeast } from '../process/release.ts';
 import { likePattern } from './like-pattern.ts';
 import { type RunMode, readRunMode } from './run-mode.ts';
@@ -71,6 +71,14 @@ const others = (release: string): (readonly [string, Key])[] =>
     return [[name, { type, value, mutable: true }]];
   });
 
+/** The keys of this conf file that an FE has, and reads only at its start. A real FE also lists those without a line. */
+const writtenAndFixed = (conf: ReadonlyMap<string, string>, release: string): (readonly [string, Key])[] =>
+  [...conf.keys()].flatMap(name =>
+    Object.hasOwn(known, name) || isMutableSetting('fe', name, release) || !knownConfKeys.fe_conf.has(name)
+      ? []
+      : [[name, { type: 'String', value: '' }]],
+  );
+
 /** A value of fe.conf that the FE cannot read: it does not start. */
 export class BadValue extends Error {}
 
@@ -95,6 +103,7 @@ export class FeConfig {
     this.#known = [
       ...Object.entries(known).filter(([, { since }]) => since === undefined || isAtLeast(release, since)),
       ...others(release),
+      ...writtenAndFixed(conf, release),
     ];
     for (const [name, { value, alias, type }] of this.#known) {
       const written = conf.get(name) ?? (alias === undefined ? undefined : conf.get(alias)) ?? value;

@@ -141,6 +141,7 @@ function needOf(statement: Statement, name: string): Need {
     case 'showConfig':
     case 'replicaStatus':
     case 'beSettings':
+    case 'beMetrics':
     case 'beValues':
     case 'runningBeValues':
     case 'setConfig':

@@ -5,7 +5,7 @@ import { newOperation, zoneOfRows } from '../releases.ts';
 import { whoAmI } from './accounts.ts';
 import { alter } from './alter.ts';
 import { backupRows, dropSnapshot, snapshotRows, taskRows } from './backups.ts';
-import { beValueRows, runningBeRows, setBeValue } from './be-values.ts';
+import { beMetricRows, beValueRows, runningBeRows, setBeValue } from './be-values.ts';
 import { onBlacklist } from './blacklist.ts';
 import { type ClusterState, emptyState } from './cluster-state.ts';
 import { pushConfig } from './config-push.ts';
@@ -272,6 +272,8 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
       throw new SqlError('Multi-Warehouse is not implemented');
     case 'beSettings':
       return beSettingRows(state, statement.limit);
+    case 'beMetrics':
+      return beMetricRows(fe, statement.names);
     case 'beValues':
       return beValueRows(fe, statement.id, statement.names);
     case 'runningBeValues':

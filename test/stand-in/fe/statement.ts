@@ -41,6 +41,7 @@ export type Statement =
   | { readonly kind: 'showConfig'; readonly pattern: string }
   /** `id`: null for all BEs. */
   | { readonly kind: 'runningBeValues'; readonly names: readonly string[] }
+  | { readonly kind: 'beMetrics'; readonly names: readonly string[] }
   | { readonly kind: 'beValues'; readonly id: string | null; readonly names: readonly string[] }
   | { readonly kind: 'setBeValue'; readonly id: string; readonly name: string; readonly value: string }
   | { readonly kind: 'setConfig'; readonly key: string; readonly value: string }
@@ -224,7 +225,7 @@ const grammar: readonly Rule[] = [
     ([limit = '']) => ({ kind: 'beSettings', limit: Number(limit) }),
   ],
   [
-    `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema\\.be_configs WHERE MUTABLE AND \\(VALUE <> \`DEFAULT\` OR NAME IN \\(${list}\\)\\)(?: LIMIT \\d+)?`,
+    `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema\\.be_configs WHERE MUTABLE AND \\(VALUE <> \`DEFAULT\` OR NAME IN \\(${list}\\)\\)`,
     ([names = '']) => ({ kind: 'runningBeValues', names: strings(names) }),
   ],
   [
@@ -234,6 +235,10 @@ const grammar: readonly Rule[] = [
   [
     `SELECT NAME, VALUE FROM information_schema\\.be_configs WHERE NAME IN \\(${list}\\)`,
     ([names = '']) => ({ kind: 'beValues', id: null, names: strings(names) }),
+  ],
+  [
+    `SELECT BE_ID, NAME, LABELS, VALUE FROM information_schema\\.be_metrics WHERE NAME IN \\(${list}\\)`,
+    ([names = '']) => ({ kind: 'beMetrics', names: strings(names) }),
   ],
   [
     `UPDATE information_schema\\.be_configs SET VALUE = ${str} WHERE NAME = ${str} AND BE_ID = (\\d+)`,

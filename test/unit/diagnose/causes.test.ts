@@ -677,8 +677,8 @@ describe('signs that are no signs', () => {
       ...world,
       hosts: { ...world.hosts, '10.0.0.3': knownValue({ ...wrong.value, clock_skew_ms: 60_000 }) },
     };
-    const codes = diagnoseCluster(desired, skewed, answersWith(FE, {})).map(one => one.code);
-    expect(codes).not.toContain('D_CLOCK');
+    const clocks = diagnoseCluster(desired, skewed, answersWith(FE, {})).filter(({ code }) => code === 'D_CLOCK');
+    expect(clocks.map(({ node }) => node)).toEqual(['10.0.0.3']);
   });
 
   it('are clocks that agree with each other and not with the runner', () => {

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 const SOURCE = '.github/actions/deploy/src/diagnose';
 
 /** In these, causes are brought about on machines. */
-const TESTS = ['test/e2e/diagnose.lab.test.ts', 'test/e2e/diagnose.sandbox.test.ts'];
+const TESTS = ['test/e2e/diagnose.lab.test.ts', 'test/e2e/diagnose.sandbox.test.ts', 'test/e2e/wear.lab.test.ts'];
 
 /** Why no test does so for the others; causes.test.ts shows each of them its sign all the same. */
 const notMade: Readonly<Record<string, string>> = {

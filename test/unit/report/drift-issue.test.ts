@@ -21,6 +21,43 @@ describe('the drift issue', () => {
     expect(driftIssue(clean, null, '2026-01-01T00:00:00.000Z')).toBeNull();
   });
 
+  describe('of a cluster that is as declared', () => {
+    const now = '2026-01-01T00:00:00.000Z';
+    const finding = { severity: 'warning', node: '10.0.0.1/starrocks-fe', expected: 'room', hint: 'Act.' } as const;
+    const scarce = {
+      ...finding,
+      kind: 'heap',
+      found: 'The FE has 300 of 4096 MiB of its heap left.',
+      health: 'warn',
+    } as const;
+    const unread = {
+      ...finding,
+      kind: 'health-unread',
+      found: 'Could not read its metrics.',
+      health: 'unknown',
+    } as const;
+    const open = driftIssue({ ...clean, findings: [scarce] }, null, now);
+
+    it('opens on the warning of a health check, and says how much is left', () => {
+      expect(open?.title).toBe('analytics needs attention');
+      expect(open?.body).toContain('heap: The FE has 300 of 4096 MiB of its heap left.');
+    });
+
+    it.each([unread, { ...finding, kind: 'settings-unread', found: 'none' } as const])(
+      'stays open on $kind and calls nothing gone, but does not open for it',
+      one => {
+        const blind = { ...clean, findings: [one] };
+        expect(driftIssue(blind, open?.body ?? '', now)?.body).toContain(one.kind);
+        expect(driftIssue(blind, open?.body ?? '', now)?.body).not.toContain('Gone');
+        expect(driftIssue(blind, null, now)).toBeNull();
+      },
+    );
+
+    it('closes when the warning has ended', () => {
+      expect(driftIssue(clean, open?.body ?? '', now)).toBeNull();
+    });
+  });
+
   it('remembers since when, marks what is new, and names what is gone', () => {
     const first = driftIssue(drifted('10.0.0.1', '10.0.0.2'), null, '2026-01-01T00:00:00.000Z');
     const second = driftIssue(drifted('10.0.0.2', '10.0.0.3'), first?.body ?? '', '2026-01-02T00:00:00.000Z');

@@ -803,6 +803,9 @@ diagnoses:
     D_FE_PORTS_DIFFER:
       means: "The FEs have different ports."
       do: "Set them in `defaults.ports`."
+    D_HEALTH:
+      means: "A health check has failed."
+      do: "See [its entry](health-checks.md)."
     D_HOST_KEY:
       means: "The host key is unknown, has changed, or is revoked."
       do: "Compare the fingerprint at the console, then run `npm run trust`."

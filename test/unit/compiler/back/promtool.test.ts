@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { alertRules } from '#compiler/monitoring/alerts.ts';
+import { healthAlertRules } from '#compiler/monitoring/alerts.ts';
 import { MONITORING_PATHS, standaloneMonitoringFiles } from '#compiler/monitoring/standalone-files.ts';
 import { cluster } from './sample.ts';
 import { scratch } from './scratch.ts';
@@ -36,6 +36,11 @@ function ofFe(host: string): Input {
     [`starrocks_fe_edit_log_read{${own}}`]: leads ? '7x120' : '0+100x120',
     [`starrocks_fe_txn_begin{${own}}`]: leads ? '0+100x120' : '0x120',
     [`starrocks_fe_txn_failed{${own}}`]: leads ? '0+1x120' : '0x120',
+    [`starrocks_fe_meta_log_count{${own}}`]: '60000x120',
+    [`starrocks_fe_connection_total{${own}}`]: '3000x120',
+    [`jvm_heap_size_bytes{${own}, type="max"}`]: '1000x120',
+    // A busy heap is nearly full before each collection.
+    [`jvm_heap_size_bytes{${own}, type="used"}`]: '950 950 950 300 '.repeat(31).trim(),
     [`starrocks_fe_routine_load_jobs{${own}, state="PAUSED"}`]: '0x120',
     [`starrocks_fe_scheduled_pending_tablet_num{${own}, type="REPAIR"}`]: '0x120',
     [`starrocks_fe_scheduled_running_tablet_num{${own}, type="REPAIR"}`]: '0x120',
@@ -55,6 +60,7 @@ function ofBe(host: string): Input {
     [`starrocks_be_disks_total_capacity${disk}`]: `${2 ** 40}x120`,
     [`starrocks_be_disks_avail_capacity${disk}`]: `${2 ** 39}x120`,
     [`starrocks_be_disks_state${disk}`]: '1x120',
+    [`starrocks_be_max_tablet_rowset_num{${own}}`]: '499x120',
   };
 }
 
@@ -87,6 +93,30 @@ const cases: readonly Case[] = [
     when: 'an FE is down',
     input: but(['up{', second, 'starrocks-fe'], '0x120'),
     alert: 'StarRocksFeDown',
+    minutes: [1, 2],
+  },
+  {
+    when: 'the leader writes no image',
+    input: but(['meta_log_count', first], '100001x120'),
+    alert: 'StarRocksCheckpointStandsStill',
+    minutes: [29, 30],
+  },
+  {
+    when: 'a heap stays full',
+    input: but(['type="used"', second], '850x120'),
+    alert: 'StarRocksHeapFull',
+    minutes: [4, 5],
+  },
+  {
+    when: 'few connections are left',
+    input: but(['connection_total', third], '3300x120'),
+    alert: 'StarRocksConnectionsScarce',
+    minutes: [1, 2],
+  },
+  {
+    when: 'a tablet has many versions',
+    input: but(['rowset_num', third], '500x120'),
+    alert: 'StarRocksTooManyVersions',
     minutes: [1, 2],
   },
   {
@@ -355,6 +385,6 @@ describe.skipIf(!there)('promtool', () => {
 
 it('there is a case for every alert', () => {
   const tried = new Set(cases.flatMap(({ alert }) => alert ?? []));
-  const names = alertRules('analytics').map(({ name }) => name);
+  const names = healthAlertRules({ name: 'analytics', hosts: [], accept_warnings: [] }).map(({ name }) => name);
   expect(names.filter(name => !tried.has(name))).toEqual([]);
 });

@@ -8,10 +8,8 @@ const told = (seen: ClusterSurvey): string[] =>
   clusterFindings(seen).map(({ level, code, text }) => `${level} ${code}: ${text}`);
 
 const three = cluster(3);
-const withDisk = (more: Partial<StorageDisk>, version = '4.1.8-70d1c24'): ClusterSurvey => ({
+const withDisk = (more: Partial<StorageDisk>): ClusterSurvey => ({
   ...three,
-  frontends: three.frontends.map(row => ({ ...row, version })),
-  backends: three.backends.map(row => ({ ...row, version })),
   disks: { ...three.disks, 10012: knownValue([disk(), disk({ path: '/data2', ...more })]) },
 });
 const fe = (settings: Record<string, string>) => knownValue({ qe_max_connection: '4096', ...settings });
@@ -37,12 +35,30 @@ test.each<[string, ClusterSurvey, string[]]>([
   ['four voters', cluster(4, {}, 4), ['warning fe-count']],
   [
     'a disk beyond both limits of StarRocks refuses loads',
-    withDisk({ used_percent: 95.1, free: '99.000 GB' }),
+    withDisk({ used_percent: 95.1, free: '99.000 GB', total: '1.973 TB' }),
     ['bad disk-full'],
   ],
-  ['a large disk has space left at 96 %', withDisk({ used_percent: 96, free: '1.400 TB' }), ['warning disk-filling']],
-  ['from 4.0 on, a cache fills nine tenths of a disk', withDisk({ used_percent: 89 }), []],
-  ['before 4.0 nothing but data does', withDisk({ used_percent: 89 }, '3.5.20-1234567'), ['warning disk-filling']],
+  [
+    'a large disk has space left at 96 %',
+    withDisk({ used_percent: 96, free: '1.400 TB', total: '35.000 TB' }),
+    ['warning disk-filling'],
+  ],
+  [
+    'a cache may fill nine tenths of a disk',
+    withDisk({ used_percent: 89, free: '110.000 GB', total: '1000.000 GB' }),
+    [],
+  ],
+  [
+    'an FE that is far behind',
+    {
+      ...three,
+      frontends: three.frontends.map(row => ({
+        ...row,
+        replayed_journal_id: row.role === 'LEADER' || row.host === '10.0.0.12' ? 20_000 : 1,
+      })),
+    },
+    ['bad lagging'],
+  ],
   ['a disk that StarRocks has given up', withDisk({ state: 'OFFLINE' }), ['bad disk-broken']],
   [
     'settings that one FE has alone; folders and addresses are its own',

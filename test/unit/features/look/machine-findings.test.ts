@@ -26,8 +26,8 @@ test('machines that are alike and well set have none', () => {
 test('an FE stops when the disk of its metadata is nearly full', () => {
   const meta = (free: number) => machine([fe({ meta: { path: '/data/fe/meta', free, total: 100e9 } })]);
   expect(told(meta(5.3e9), meta(9e9), meta(11e9))).toEqual([
-    'bad meta-disk: The disk with the metadata of the FE on 10.0.0.11 (/data/fe/meta) has 5.3 GB free.',
-    'warning meta-disk: The disk with the metadata of the FE on 10.0.0.12 (/data/fe/meta) has 9.0 GB free.',
+    'bad meta-disk: The disk of /data/fe/meta on 10.0.0.11 has 5.3 GB free.',
+    'warning meta-disk: The disk of /data/fe/meta on 10.0.0.12 has 9.0 GB free.',
   ]);
 });
 

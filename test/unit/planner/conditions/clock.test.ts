@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { clockOffsetFromFrontends } from '#deploy/planner/conditions/clock.ts';
+import { clockOffsetFromFrontends } from '#deploy/planner/world/health/health-facts.ts';
 import { reachedMachines } from '#deploy/planner/world/world.ts';
 import { cluster, deployed } from '../plan/worlds.ts';
 

@@ -77,7 +77,7 @@ test('a journal is as old as the last heartbeat; ten thousand entries behind is 
     }),
   ).toEqual([]);
   expect(look({ frontends: [ahead, at(19_999), feRow(three, { replayed_journal_id: 30_000 })] })).toEqual([
-    ['lagging', `${two}/starrocks-fe`, '19999, 10001 behind'],
+    ['lagging', `${two}/starrocks-fe`, `The FE on ${two} is 10,001 journal entries behind the leader.`],
   ]);
 });
 
@@ -205,20 +205,23 @@ test('a change of the release that was broken off, with tablets not balanced as 
   ]);
 });
 
-test('a BE machine whose clock is wrong is a warning, by the clock of the leader', () => {
+test('a wrong clock is a warning for a machine with only a BE, and an error for one with an FE', () => {
   const hosts = {
     [one]: machine(null, null, 60_000),
     [two]: machine(null, null, 64_000),
     [three]: machine(null, null, 372_000),
   };
-  expect(verifyCluster(desired(), null, world(rows(), { hosts }), nobody)).toMatchObject([
-    { kind: 'wrong-clock', severity: 'warning', node: three, found: '5 min ahead' },
+  const clocks = (wanted = desired()) =>
+    verifyCluster(wanted, null, world(rows(), { hosts }), nobody).filter(({ kind }) => kind === 'wrong-clock');
+  expect(clocks(desired([host(one), host(two), host(three, { fe: null })]))).toMatchObject([
+    { severity: 'warning', node: three, found: `The clock of ${three} is 312.0 s away from that of ${one}.` },
   ]);
+  expect(clocks()).toMatchObject([{ severity: 'error', node: three }]);
 });
 
 test('replicas of one tablet that differ are a warning', () => {
   expect(verifyCluster(desired(), null, world(rows({ inconsistent_tablets: 1 })), nobody)).toMatchObject([
-    { kind: 'replicas-differ', severity: 'warning', node: null, found: '1 tablet has replicas with different data' },
+    { kind: 'replicas-differ', severity: 'warning', node: null, found: '1 tablet has replicas with different data.' },
   ]);
   expect(look({ inconsistent_tablets: 0 })).toEqual([]);
 });

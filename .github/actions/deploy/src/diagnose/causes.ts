@@ -1,6 +1,7 @@
+import { DISK_FULL } from '#compiler/health/backend-checks.ts';
 import { CLOCK_MATCHES_FRONTENDS } from '../planner/conditions/clock.ts';
 import { fixForCondition, formatFixAdvice, type MachineCondition } from '../planner/conditions/condition.ts';
-import { META_DISK_HAS_SPACE, STORAGE_DISKS_HAVE_SPACE } from '../planner/conditions/disks.ts';
+import { META_DISK_HAS_SPACE } from '../planner/conditions/disks.ts';
 import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../planner/conditions/docker.ts';
 import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-kernel.ts';
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
@@ -158,19 +159,19 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
   ),
-  causeFromCondition(
-    STORAGE_DISKS_HAVE_SPACE,
-    'D_STORAGE_DISK',
+  {
+    code: 'D_STORAGE_DISK',
     // `Capaticy` is StarRocks' own spelling.
-    symptomOnlyForNodeKind(
+    recognise: symptomOnlyForNodeKind(
       'be',
       anySymptom(
         logLineSymptom(/No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i),
         fullStorageDiskSymptom,
       ),
     ),
-    'A storage disk of the BE is full.',
-  ),
+    cause: 'A storage disk of the BE is full.',
+    todo: DISK_FULL.wayOut,
+  },
   {
     code: 'D_STORAGE_UNWRITABLE',
     recognise: symptomOnlyForNodeKind('be', logLineSymptom(/read write test file failed/)),

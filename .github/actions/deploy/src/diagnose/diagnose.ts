@@ -24,6 +24,7 @@ import {
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
+import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
 import { memberEndpoint } from '../planner/world/member-rows.ts';
 import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';
 import type { KnownOrUnknown, ObservedMachine, World } from '../planner/world/world.ts';
@@ -61,10 +62,23 @@ export function diagnoseCluster(
     .filter(node => !dark.has(node.host.address) && !told.has(node))
     .map(node => collectNodeEvidence(v, node, answers));
   const all = sick.flatMap(evidence => diagnoseNode(evidence, changes.get(evidence.node.key)));
-  // While no FE leads, a follower that crashes on its own explains why the other nodes wait.
-  const isExplained = v.rows === null && sick.some(one => isInPersistentCrashLoop(one) && isFollower(one.node));
-  const nodes = isExplained ? all.filter(({ code }) => !CONSEQUENCES.has(code)) : all;
+  // While no FE leads, a follower that crashes on its own or cannot vote explains why the other nodes wait.
+  const isExplained =
+    v.rows === null &&
+    (sick.some(one => isInPersistentCrashLoop(one) && isFollower(one.node)) ||
+      v.frontends.some(node => isFollower(node) && whyNodeDoesNotCount(v, node) !== null));
+  const nodes = withHealthFailures(v, isExplained ? all.filter(({ code }) => !CONSEQUENCES.has(code)) : all);
   return [...machines, ...named.map(diagnoseRenamedRow), ...nodes, ...diagnoseBlockedRoutes(v, answers, nodes)];
+}
+
+/** Adds the failures of health checks, which also nodes have that answer, unless a node's diagnosis names them already. */
+function withHealthFailures(v: ClusterView, found: readonly Diagnosis[]): Diagnosis[] {
+  const failures = healthFindingsOf(v).flatMap(({ check, level, node, says }): Diagnosis[] => {
+    const { name, code = 'D_HEALTH', why: cause, wayOut: todo } = check;
+    const isTold = found.some(one => one.code === code && (one.node === node || one.node.startsWith(`${node}/`)));
+    return level !== 'fail' || isTold ? [] : [{ node: node ?? 'cluster', code, check: name, seen: says, cause, todo }];
+  });
+  return [...failures, ...found];
 }
 
 const diagnoseRenamedRow = ({ row, nodes, message: cause, hint: todo }: UndeclaredMember): Diagnosis => ({

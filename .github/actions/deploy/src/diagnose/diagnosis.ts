@@ -4,6 +4,8 @@ export interface Diagnosis {
   readonly node: string;
   /** A stable code of the cause, for example `D_WRONG_HELPER`. */
   readonly code: `D_${string}`;
+  /** The name of the health check that has failed; absent for a cause of another kind. */
+  readonly check?: string;
   /** The evidence, such as a quoted log line or error message, with secrets redacted. */
   readonly seen: string;
   /** The most likely cause, in one sentence. */

@@ -1,6 +1,7 @@
 import { hostPort, isHostNameRatherThanIp, shortIpv6 } from '#compiler/contract/address.ts';
+import { formatGigabytes } from '#compiler/health/health-check.ts';
 import type { MachineCondition } from '../planner/conditions/condition.ts';
-import { describeFullDisk, formatGigabytes } from '../planner/conditions/disks.ts';
+import { describeSmallStorageDisk } from '../planner/conditions/disks.ts';
 import { describeBlockedRoute, isBlockedConnection } from '../planner/conditions/network.ts';
 import { type FeNode, isContainerRunning, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
 import { majority } from '../planner/world/gates.ts';
@@ -81,7 +82,7 @@ export const failedConditionSymptom =
 const FULL = 1e9;
 
 export const fullStorageDiskSymptom = failedConditionSymptom({
-  wrong: examined => describeFullDisk(examined, 'storage', FULL),
+  wrong: examined => describeSmallStorageDisk(examined, FULL),
 });
 
 export function fullDockerDiskSymptom(evidence: NodeEvidence): string | null {

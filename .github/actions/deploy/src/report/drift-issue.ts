@@ -1,5 +1,6 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { groupBy } from '../base/group-by.ts';
+import { type Deviation, isHealthTrouble, isUnreadFact } from '../planner/verify/deviation.ts';
 import { addressRangesAsMarkdown, removeAddressFromText } from './addresses.ts';
 import {
   allOrNothingPageSection,
@@ -33,9 +34,14 @@ const driftRow = ({ places, kind, message, hint }: Note, name: string): DriftRow
   name,
 });
 
-/** Returns the unreachable machines, the steps that a deploy would run, and the findings; [] if all is as declared. */
+const findingRow = (finding: Deviation): DriftRow => driftRow(noteFromDeviation(finding, 'cluster'), finding.kind);
+
+/**
+ * Returns the unreachable machines, the steps that a deploy would run, and the findings; [] if all is as declared and no
+ * health check warns.
+ */
 export function driftRows(report: RunReport): DriftRow[] {
-  if (report.outcome === 'converged') return [];
+  if (report.outcome === 'converged') return report.findings.filter(isHealthTrouble).map(findingRow);
   const problems = report.problems.map(problem => driftRow({ ...problemNote(problem), hint: '' }, problem.code));
   const told = new Set(problems.map(one => one.where));
   const unreached = report.hosts
@@ -53,7 +59,7 @@ export function driftRows(report: RunReport): DriftRow[] {
   const findings = report.findings
     // A dead node on a machine in maintenance is only a warning, and no drift.
     .filter(({ kind, severity }) => kind !== 'dead' || severity === 'error')
-    .map(finding => driftRow(noteFromDeviation(finding, 'cluster'), finding.kind));
+    .map(findingRow);
   const all = [...unreached, ...problems, ...steps, ...later, ...findings];
   return [...new Map(all.map(drift => [`${drift.where} ${drift.what}`, drift])).values()];
 }
@@ -90,7 +96,7 @@ function packFirstSeen(since: Readonly<Record<string, string>>): string {
 }
 
 /**
- * Renders the GitHub issue that lists how a cluster differs from cluster.yaml; null if nothing differs.
+ * Renders the GitHub issue that lists how a cluster differs from cluster.yaml; null if there is nothing to tell.
  * @param before the current text of the issue; null if there is no issue yet
  * @param now the current time in ISO 8601
  */
@@ -99,10 +105,16 @@ export function driftIssue(
   before: string | null,
   now: string,
 ): { readonly title: string; readonly body: string } | null {
-  const all = driftRows(report);
-  if (all.length === 0) return null;
+  const found = driftRows(report);
+  // A fact that could not be read opens no issue. It keeps an open one open, and nothing counts as gone meanwhile.
+  const unread = report.findings.filter(isUnreadFact).map(findingRow);
+  if (found.length === 0 && (before === null || unread.length === 0)) return null;
+  const all = report.outcome === 'converged' ? [...found, ...unread] : found;
   const seen = readFirstSeen(before);
-  const since = Object.fromEntries(all.map(drift => [driftKey(drift), seen[driftKey(drift)] ?? now]));
+  const since = {
+    ...(unread.length > 0 && seen),
+    ...Object.fromEntries(all.map(drift => [driftKey(drift), seen[driftKey(drift)] ?? now])),
+  };
   const gone = Object.keys(seen).filter(one => since[one] === undefined);
   const sections = [
     allOrNothingPageSection(0, [driftIssueHtmlMarker(report.cluster), escapeMarkdown(runResultSentence(report)), '']),
@@ -128,14 +140,14 @@ export function driftIssue(
     allOrNothingPageSection(2, report.advice.length === 0 ? [] : [...report.advice.map(escapeMarkdown), '']),
     allOrNothingPageSection(1, [
       report.steps.length > 0 ? DEPLOY_HINT : 'A deploy alone fixes none of this.',
-      'Each check updates this issue, and closes it when nothing differs.',
+      'Each check updates this issue, and closes it when nothing differs and no health check warns.',
       '',
       `<sub>Checked at ${escapeMarkdown(now.slice(0, 16).replace('T', ' '))} UTC${report.commit === null ? '' : `, commit ${escapeMarkdown(report.commit.slice(0, 12))}`}${report.run === null ? '' : `, run ${workflowRunLink(report.run)}`}.</sub>`,
       `<!-- starrocks-ha:seen ${packFirstSeen(since)} -->`,
     ]),
   ];
   return {
-    title: `${report.cluster} differs from cluster.yaml`,
+    title: `${report.cluster} ${report.outcome === 'converged' ? 'needs attention' : 'differs from cluster.yaml'}`,
     body: markdownPage(sections, GITHUB_TEXT_LIMIT, 'the job summary has all'),
   };
 }

@@ -2,7 +2,7 @@ import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
-import type { Deviation, DeviationKind } from '../planner/verify/deviation.ts';
+import type { Deviation } from '../planner/verify/deviation.ts';
 import { addressRangeText, indexOfAddress, removeAddressFromText } from './addresses.ts';
 
 /**
@@ -17,7 +17,7 @@ export interface Note {
   /** The step that failed, such as `observe`, or `left for later` for a postponed change. Compact renderers omit it. */
   readonly step: string | null;
   /** For a difference from cluster.yaml, its kind, such as `dead`. The one-screen summary does not show it. */
-  readonly kind: DeviationKind | null;
+  readonly kind: Deviation['kind'] | null;
   /** A code that the manual explains, such as `E_NO_LEADER`. */
   readonly code: string | null;
   readonly message: string;
@@ -55,8 +55,11 @@ export const diagnosisNote = ({ node, code, seen, cause, todo }: Diagnosis): Not
  * Converts a difference from cluster.yaml to a note.
  * @param cluster the label to show instead of a node's name if the difference concerns the whole cluster
  */
-export const noteFromDeviation = ({ severity, node, kind, expected, found, hint }: Deviation, cluster: string): Note =>
-  newNote({ severity, places: [node ?? cluster], kind, message: `expected ${expected}, found ${found}.`, hint });
+export function noteFromDeviation(deviation: Deviation, cluster: string): Note {
+  const { severity, node, kind, expected, found, hint, health } = deviation;
+  const message = health === undefined ? `expected ${expected}, found ${found}.` : found;
+  return newNote({ severity, places: [node ?? cluster], kind, message, hint });
+}
 
 /** Converts problems to notes. Machines with the same problem share one note. */
 export const mergedProblemNotes = (problems: readonly Problem[]): Note[] =>

@@ -1,4 +1,5 @@
 import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/message-text.ts';
+import type { HealthLevel } from '#compiler/health/health-check.ts';
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
@@ -58,8 +59,23 @@ export const hasChanges = (report: RunReport): boolean => {
 
 export const isFailedOutcome = (outcome: RunOutcome): boolean => outcome === 'failed' || outcome === 'refused';
 
-/** Returns the one-sentence result of a run, which is the headline of its reports. */
-export function runResultSentence(report: RunReport): string {
+/** Returns the result of a run in a sentence or two, which is the headline of its reports. */
+export const runResultSentence = (report: RunReport): string =>
+  isFailedOutcome(report.outcome) ? outcomeSentence(report) : `${outcomeSentence(report)}${healthSentences(report)}`;
+
+/** Names the health checks that have found something, each sentence with a blank before it; '' if there are none. */
+function healthSentences({ findings }: RunReport): string {
+  const sentence = (level: HealthLevel, verb: string): string => {
+    const names = [...new Set(findings.flatMap(({ kind, health }) => (health === level ? kind : [])))];
+    return names.length === 0
+      ? ''
+      : ` ${plural(names.length, `health check ${verb}s`, `health checks ${verb}`)}: ${names.join(', ')}.`;
+  };
+  const unread = findings.some(({ health }) => health === 'unknown') ? ' Some health checks lacked their facts.' : '';
+  return `${sentence('fail', 'fail')}${sentence('warn', 'warn')}${unread}`;
+}
+
+function outcomeSentence(report: RunReport): string {
   const { cluster, outcome, mode, headline } = report;
   const others = othersDiffer(report);
   const nodes = nodesOf(report);
@@ -214,6 +230,7 @@ function handVerdict({
   outcome,
   hosts,
   diagnoses,
+  findings,
   logs,
   dangers,
   steps,
@@ -224,7 +241,7 @@ function handVerdict({
   if (mode === 'diagnose') {
     const sick = new Set(diagnoses.map(one => one.node)).size;
     return sick === 0
-      ? `${cluster} is healthy.`
+      ? `${cluster} ${findings.length === 0 ? 'is healthy' : 'has no unhealthy node'}.`
       : `${cluster} has ${plural(sick, 'unhealthy node or machine', 'unhealthy nodes or machines')}.`;
   }
   if (mode === 'logs') return `${plural(logs.length, 'log')} of ${cluster} read.`;

@@ -1,8 +1,10 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../base/async-limits.ts';
 import { DeployError } from '../base/error.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { isComputeNode, needsNewContainerDefinition, readOnlyView } from '../planner/world/cluster-view.ts';
 import { pendingDataMoves } from '../planner/world/data-moves.ts';
+import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
 import { hasNewAddress } from '../planner/world/moved-machines.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
 import { declaredBeSettingNames, findSettingDrift } from '../planner/world/setting-drift.ts';
@@ -109,19 +111,31 @@ export async function hasDiscoveredMoreHostsToRemove(
   return leaving.some(host => world.leaving.every(({ address }) => address !== host.address));
 }
 
-/** Adds the settings whose running values differ from cluster.yaml. */
-export async function addSettingDriftToState(
-  { desired }: RunOptions,
+/**
+ * Adds what the running nodes tell: the settings that differ from cluster.yaml, and the facts for the health checks. A
+ * run that may change the cluster reads only the settings, so that a deploy with nothing to do stays cheap.
+ */
+export async function addFactsOfRunningNodes(
+  { desired, mode, dryRun }: RunOptions,
   machines: ClusterMachines,
   world: World,
 ): Promise<World> {
-  if (!hasLeader(world)) return world;
+  const { cluster } = desired;
   const texts = desiredAndDeployedFileReaders(desired, world);
-  const running = await machines.live.settings.runningSettings(
-    world,
-    declaredBeSettingNames(desired.cluster, world, texts),
-  );
-  return { ...world, setting_drift: findSettingDrift(desired.cluster, world, texts, running) };
+  const onlyLooks = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
+  const [running, measured] = await Promise.all([
+    hasLeader(world)
+      ? machines.live.settings.runningSettings(world, declaredBeSettingNames(cluster, world, texts))
+      : null,
+    onlyLooks ? machines.live.vitals.read(world, texts) : null,
+  ]);
+  const vitals = Object.entries(vitalsFromSettings(readOnlyView(cluster, world), texts, running ?? {}));
+  return {
+    ...world,
+    ...measured,
+    ...(running !== null && { setting_drift: findSettingDrift(cluster, world, texts, running) }),
+    vitals: Object.fromEntries(vitals.map(([key, own]) => [key, { ...own, ...measured?.vitals?.[key] }])),
+  };
 }
 
 /**

@@ -30,8 +30,10 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   if (world === null) return;
   const answers = await probeMachines(options, machines, probesForDiagnosis(cluster, world));
   const found = diagnoseCluster(cluster, world, answers, restartReasons(state));
-  // Only `diagnose` keeps D_NOT_DEPLOYED. The reports of other modes have their own list of undeployed changes.
-  state.diagnoses = options.mode === 'diagnose' ? found : found.filter(({ code }) => code !== 'D_NOT_DEPLOYED');
+  // The reports of other modes have their own lists of undeployed changes and of failed health checks.
+  const isToldElsewhere = ({ code, check }: Diagnosis): boolean =>
+    code === 'D_NOT_DEPLOYED' || state.findings.some(({ kind }) => kind === check);
+  state.diagnoses = options.mode === 'diagnose' ? found : found.filter(one => !isToldElsewhere(one));
   state.findings = addDiagnosesToFindings(state.findings, state.diagnoses);
   if (options.mode !== 'diagnose') return;
   // Clear the problems, because the diagnoses already name the machines that were not reached.

@@ -3,9 +3,11 @@ import { redactData } from '../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
 import type { Plan } from '../planner/plan/plan.ts';
-import { demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
+import { type Deviation, demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
+import { healthDeviations } from '../planner/verify/health-deviations.ts';
 import { demoteDeviationsOfServicesLeftOut } from '../planner/verify/left-out.ts';
 import { verifyCluster } from '../planner/verify/verify.ts';
+import { readOnlyView } from '../planner/world/cluster-view.ts';
 import { failuresAmongPostponedChanges } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { findRemovedGlobalVariables } from '../remote/repository/earlier-settings.ts';
@@ -22,7 +24,7 @@ import { ClusterMachines } from './cluster-machines.ts';
 import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
 import {
-  addSettingDriftToState,
+  addFactsOfRunningNodes,
   gatherFactsForPlanner,
   hasDiscoveredMoreHostsToRemove,
   hasLeader,
@@ -88,13 +90,14 @@ async function carryOut(run: Run): Promise<void> {
   updateRunState(state, { problems: unreachedMachineProblems(machines.unreached, request.hosts) });
   const { world: observed, notes } = await gatherFactsForPlanner(options, machines, seen);
   updateRunState(state, { before: observed, world: observed, notes });
-  if (mode === 'diagnose') return;
   if (mode === 'logs') return updateRunState(state, { logs: await collectLogs(options, machines) });
   if (mode === 'unlock') return updateRunState(state, await freeLocksOfDeadRuns(options, machines, observed));
   if (VERB_DESCRIPTIONS[mode].watchesDrift && isLocked(observed))
     return void Object.assign(state, { ended: 'locked', problems: [] });
-  const world = await addSettingDriftToState(options, machines, observed);
+  const world = await addFactsOfRunningNodes(options, machines, observed);
   updateRunState(state, { before: world, world });
+  // The failures of health checks become diagnoses.
+  if (mode === 'diagnose') return updateRunState(state, { findings: healthOf(options, world).filter(isWarning) });
   if (VERB_DESCRIPTIONS[mode].kind !== 'observe') {
     if (!(await deploy(run, world))) return;
   } else {
@@ -128,8 +131,12 @@ async function deploy(run: Run, world: World): Promise<boolean> {
     waiting: plan.waiting,
     problems: omitSideEffectsOfUnreachableHosts(plan.problems, state.problems),
   });
-  if (!mayAct)
-    return VERB_DESCRIPTIONS[mode].watchesDrift === true ? !dryRun : isOutcomeUpToCluster(mode, before, plan);
+  if (!mayAct) {
+    if (VERB_DESCRIPTIONS[mode].watchesDrift === true ? !dryRun : isOutcomeUpToCluster(mode, before, plan)) return true;
+    // No health check fails a plan with steps: they may be the cure, and a failed plan would hold back their deploy.
+    updateRunState(state, { findings: healthOf(options, before).map(one => ({ ...one, severity: 'warning' })) });
+    return false;
+  }
   if (acts && plan.problems.length === 0) {
     updateRunState(state, { problems: await act(run, before, plan) });
     if (!hasLeader(world) && (await hasDiscoveredMoreHostsToRemove(options, state.world))) {
@@ -186,6 +193,11 @@ async function act({ options, machines, clients, state, report }: Run, before: W
     updateRunState(state, await reenableBalancingAfterFailure(options, machines, done.world));
   return [];
 }
+
+const healthOf = ({ desired }: RunOptions, world: World): Deviation[] =>
+  healthDeviations(readOnlyView(desired.cluster, world));
+
+const isWarning = ({ severity }: Deviation): boolean => severity === 'warning';
 
 const isLocked = (world: World): boolean =>
   Object.values(world.hosts).some(answer => answer.known && answer.value.lock !== null);

@@ -21,6 +21,7 @@ import deploy from '../../../docs/deploy.md';
 import disks from '../../../docs/disks.md';
 import figures from '../../../docs/figures.md';
 import github from '../../../docs/github.md';
+import healthChecks from '../../../docs/health-checks.md';
 import importPage from '../../../docs/import.md';
 import keys from '../../../docs/keys.md';
 import keysContainers from '../../../docs/keys-containers.md';
@@ -71,6 +72,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'disks.md': disks,
   'figures.md': figures,
   'github.md': github,
+  'health-checks.md': healthChecks,
   'import.md': importPage,
   'keys-containers.md': keysContainers,
   'keys-features.md': keysFeatures,

@@ -1,10 +1,15 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
-import { isAtLeast, releaseWithoutBuild, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
+import { DISK_BROKEN } from '#compiler/health/backend-checks.ts';
+import type { NodeFacts } from '#compiler/health/health-check.ts';
+import { healthSettingValue, type JudgedCheck, judgeHealth } from '#compiler/health/health-checks.ts';
+import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { parseStarRocksByteSize } from '../../planner/world/gates.ts';
-import { memberEndpoint } from '../../planner/world/member-rows.ts';
+import { journalOf } from '../../planner/world/health/health-facts.ts';
+import { leaderRow, memberEndpoint } from '../../planner/world/member-rows.ts';
+import { knownValue } from '../../planner/world/world.ts';
 import { STATISTICS_DATABASE } from '../../remote/starrocks/replicas.ts';
-import type { ClusterSurvey, SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
+import type { ClusterSurvey, SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { type ClusterMembers, hostsByRelease, memberState } from '../../report/machine-states.ts';
 
@@ -19,7 +24,7 @@ export interface AssessmentFinding {
   readonly todo: string;
 }
 
-export const failureFinding = (code: string, text: string, todo = ''): AssessmentFinding => ({
+const failureFinding = (code: string, text: string, todo = ''): AssessmentFinding => ({
   level: 'bad',
   code,
   text,
@@ -43,7 +48,8 @@ export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): Assessmen
     ...nodeFindings(seen),
     ...quorumFindings(seen),
     ...tabletFindings(seen),
-    ...diskFindings(seen),
+    ...frontendHealth(seen),
+    ...backendHealth(seen),
     ...replicaFindings(seen),
     ...releaseFindings(seen),
     ...settingFindings(seen),
@@ -114,39 +120,43 @@ function tabletFindings({ tablets: seen }: ClusterSurvey): AssessmentFinding[] {
   ];
 }
 
-/**
- * Whether a disk is so full that StarRocks refuses loads: it must reach both the percentage and the free-space limit.
- */
-function refusesLoads({ used_percent, free }: StorageDisk, fe: SettingValues): boolean {
-  const percent = Number(fe['storage_usage_hard_limit_percent'] ?? 95);
-  const reserve = Number(fe['storage_usage_hard_limit_reserve_bytes'] ?? 100 * 1024 ** 3);
-  return used_percent >= percent && (parseStarRocksByteSize(free) ?? Number.POSITIVE_INFINITY) <= reserve;
+/** Converts what the health checks have found. */
+export const findingsOfHealthChecks = (found: readonly JudgedCheck[]): AssessmentFinding[] =>
+  found.map(({ check, level, says }) =>
+    (level === 'fail' ? failureFinding : warningFinding)(check.name, says, check.wayOut),
+  );
+
+const settingReader =
+  (values: SettingValues = {}): NodeFacts['setting'] =>
+  name =>
+    healthSettingValue(name, values[name]);
+
+function frontendHealth({ frontends, fe_settings, led }: ClusterSurvey): AssessmentFinding[] {
+  const leader = led ? leaderRow(frontends) : undefined;
+  return frontends.flatMap(row => {
+    const settings = fe_settings[row.host];
+    const setting = settingReader(settings?.known === true ? settings.value : undefined);
+    return findingsOfHealthChecks(judgeHealth('fe', { address: row.host, setting, journal: journalOf(row, leader) }));
+  });
 }
 
-function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): AssessmentFinding[] {
-  const fe = Object.values(fe_settings).find(one => one.known);
-  const settings = fe?.known === true ? fe.value : {};
-  return backends.flatMap(({ id, host, version }): AssessmentFinding[] => {
+function backendHealth({ backends, disks: seen, be_settings }: ClusterSurvey): AssessmentFinding[] {
+  return backends.flatMap(({ id, host: address }): AssessmentFinding[] => {
     const answer = seen[id];
     if (answer?.known !== true) return [];
-    // Warn at 90 % instead of 80 % from StarRocks 4.0 on. Its cache for external tables fills a disk up to 90 % by
-    // design, and shrinks when tablets need room.
-    const fills = isAtLeast(releaseWithoutBuild(version ?? ''), '4.0.0') ? 90 : 80;
-    return answer.value.flatMap((disk): AssessmentFinding[] => {
-      const name = `${disk.path} of the BE on ${host}`;
-      if (disk.state !== 'ONLINE')
-        return [
-          failureFinding(
-            'disk-broken',
-            `The disk ${name} is ${disk.state}.`,
-            'Look for I/O errors in be.WARNING and dmesg.',
-          ),
-        ];
-      const full = `The disk ${name} is ${Math.floor(disk.used_percent)} % full, with ${disk.free} free`;
-      if (refusesLoads(disk, settings))
-        return [failureFinding('disk-full', `${full}: StarRocks refuses loads.`, 'Delete data, or add disks and BEs.')];
-      return disk.used_percent >= fills ? [warningFinding('disk-filling', `${full}.`)] : [];
-    });
+    const broken = answer.value.filter(({ state }) => state !== 'ONLINE');
+    const disks = answer.value.flatMap(({ path, state, free, total }) =>
+      state === 'ONLINE'
+        ? { path, free: parseStarRocksByteSize(free) ?? Number.NaN, total: parseStarRocksByteSize(total) ?? Number.NaN }
+        : [],
+    );
+    const setting = settingReader(be_settings.known ? be_settings.value[id] : undefined);
+    return [
+      ...broken.map(({ path, state }) =>
+        failureFinding(DISK_BROKEN.name, `The disk ${path} of the BE on ${address} is ${state}.`, DISK_BROKEN.wayOut),
+      ),
+      ...findingsOfHealthChecks(judgeHealth('be', { address, setting, disks: knownValue(disks) })),
+    ];
   });
 }
 

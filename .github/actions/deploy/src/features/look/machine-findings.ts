@@ -1,7 +1,8 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
-import { formatGigabytes, MIN_META_FREE_BYTES } from '../../planner/conditions/disks.ts';
+import { defaultHealthSetting, judgeHealth } from '#compiler/health/health-checks.ts';
 import { HUGE_PAGES_FILE } from '../../planner/conditions/hardware-and-kernel.ts';
 import { javaOptionsOf, parseHandWrittenConf } from '../../planner/world/conf-values.ts';
+import { knownValue } from '../../planner/world/world.ts';
 import type { InventoryByAddress, MachineInventory, RunningNode } from '../../remote/machine/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
@@ -9,7 +10,7 @@ import {
   type AssessmentFinding,
   differingSettings,
   differingSettingText,
-  failureFinding,
+  findingsOfHealthChecks,
   warningFinding,
 } from './findings.ts';
 
@@ -30,16 +31,13 @@ export function machineFindings(machines: InventoryByAddress): AssessmentFinding
 
 const metadataDiskFindings = (reached: ReachedMachines): AssessmentFinding[] =>
   reached.flatMap(([address, { nodes }]) =>
-    nodes.flatMap(({ meta }) => {
-      if (meta === null || meta.free >= 2 * MIN_META_FREE_BYTES) return [];
-      const text = `The disk with the metadata of the FE on ${address} (${meta.path}) has ${formatGigabytes(meta.free)} free.`;
-      const todo = `Below ${formatGigabytes(MIN_META_FREE_BYTES)} the FE stops.`;
-      return [
-        meta.free < MIN_META_FREE_BYTES
-          ? failureFinding('meta-disk', text, todo)
-          : warningFinding('meta-disk', text, todo),
-      ];
-    }),
+    nodes.flatMap(({ meta }) =>
+      meta === null
+        ? []
+        : findingsOfHealthChecks(
+            judgeHealth('fe', { address, setting: defaultHealthSetting, disks: knownValue([meta]) }),
+          ),
+    ),
   );
 
 /**

@@ -1,5 +1,6 @@
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { HealthCheck } from '#compiler/health/health-check.ts';
 import type { Problem } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
@@ -159,6 +160,12 @@ export interface ConditionFix {
    */
   readonly changes?: readonly MachineChange[];
 }
+
+/** Returns the way out of a health check as a fix. @param command helps with it */
+export const fixOfHealthCheck = ({ wayOut }: HealthCheck, command: string): ConditionFix => ({
+  todo: wayOut.replace(/\.$/, ''),
+  command,
+});
 
 /** A fix that harms nothing: `doctor` prints it, and `doctor --fix` makes the same changes. */
 export const automaticFix = (todo: string, changes: readonly MachineChange[]): ConditionFix =>

@@ -1,10 +1,15 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { META_DISK } from '#compiler/health/frontend-checks.ts';
+import { formatGigabytes } from '#compiler/health/health-check.ts';
+import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
 import { shellQuote } from '../../base/shell-text.ts';
+import { dataDisksOf } from '../world/health/health-facts.ts';
 import { nodeServicesOf } from '../world/placement.ts';
 import type { Disk } from '../world/world.ts';
 import {
   automaticFix,
   conditionFromShellProbes,
+  fixOfHealthCheck,
   type MachineCheckInput,
   type MachineCondition,
   numericProbeCheck,
@@ -26,32 +31,19 @@ export function parseDataDisks(printed: string): ReadonlyMap<string, number> {
   return new Map(disks.map(([, , free, mount = '']) => [mount, Number(free) * 1024]));
 }
 
-/**
- * Bytes that an FE needs free on the disk of its metadata. With less, it exits at once: MetaHelper.checkMetaDir
- * compares with the default of FREE_DISK in BDB JE, which is 5 GiB.
- */
-export const MIN_META_FREE_BYTES = 5 * 2 ** 30;
 const MIN_STORAGE_FREE_BYTES = 20e9;
-
-export const formatGigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`;
 
 const foldersOf = (host: CompiledHost, use: 'meta' | 'storage'): string[] =>
   nodeServicesOf(host).flatMap(({ folders }) =>
     folders.filter(folder => folder.use === use).map(folder => folder.host),
   );
 
-/**
- * Describes a disk of these folders with less than `floor` bytes free; false if none has, null if none was observed.
- */
-export function describeFullDisk(
-  examined: MachineCheckInput,
-  use: 'meta' | 'storage',
-  floor: number,
-): string | false | null {
+/** Describes a disk of a BE with less than `floor` bytes free; false if none has, null if none was observed. */
+export function describeSmallStorageDisk(examined: MachineCheckInput, floor: number): string | false | null {
   const { host, machine } = examined;
-  const disks = machine.disks.filter(({ path }) => foldersOf(host, use).includes(path));
+  const disks = machine.disks.filter(({ path }) => foldersOf(host, 'storage').includes(path));
   if (disks.length === 0) return null;
-  const full = disks.find(disk => disk.free < floor && (use === 'meta' || !isCache(examined, disk)));
+  const full = disks.find(disk => disk.free < floor && !isCache(examined, disk));
   return full !== undefined && `The disk of ${full.path} on ${host.address} has ${formatGigabytes(full.free)} free.`;
 }
 
@@ -81,12 +73,18 @@ export const META_DISK_HAS_SPACE: MachineCondition = {
   before: 'start',
   refuses: 'E_DISK_FULL',
   asks: null,
-  wrong: examined => describeFullDisk(examined, 'meta', MIN_META_FREE_BYTES),
-  why: `An FE does not start with less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, and a leader without space stops the cluster.`,
-  fix: ({ host }) => ({
-    todo: 'Free some space there, or put `deploy_dir` on a larger disk',
-    command: `sudo du -xh --max-depth=2 "$(dirname ${shellQuote(foldersOf(host, 'meta')[0] ?? '')})" | sort -h | tail`,
-  }),
+  wrong: ({ host: { address, fe }, machine }) => {
+    const disks = fe === null ? undefined : dataDisksOf({ service: fe, machine, container: null });
+    if (disks?.known !== true || disks.value.length === 0) return null;
+    const trouble = META_DISK.judge?.({ address, disks, setting: defaultHealthSetting });
+    return trouble?.level === 'fail' && trouble.says;
+  },
+  why: META_DISK.why,
+  fix: ({ host }) =>
+    fixOfHealthCheck(
+      META_DISK,
+      `sudo du -xh --max-depth=2 "$(dirname ${shellQuote(foldersOf(host, 'meta')[0] ?? '')})" | sort -h | tail`,
+    ),
 };
 
 export const STORAGE_DISKS_HAVE_SPACE: MachineCondition = {
@@ -95,7 +93,7 @@ export const STORAGE_DISKS_HAVE_SPACE: MachineCondition = {
   before: null,
   refuses: null,
   asks: null,
-  wrong: examined => describeFullDisk(examined, 'storage', MIN_STORAGE_FREE_BYTES),
+  wrong: examined => describeSmallStorageDisk(examined, MIN_STORAGE_FREE_BYTES),
   why: 'A BE with a full disk loads no more data.',
   fix: {
     todo: 'Free some space or add a disk: `be: { storage: [...] }`. From StarRocks 4.0 on, `datacache/` there holds copies of external tables, and shrinks by itself',

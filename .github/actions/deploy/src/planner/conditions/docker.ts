@@ -1,3 +1,4 @@
+import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { allServicesOf } from '../world/placement.ts';
 import {
@@ -11,7 +12,6 @@ import {
   runCommandChange,
   shellCommandOfChanges,
 } from './condition.ts';
-import { formatGigabytes } from './disks.ts';
 import {
   DOCKER_INSTALL_URL,
   installCompose,

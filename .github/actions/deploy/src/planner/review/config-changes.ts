@@ -118,6 +118,7 @@ const differing = (before: Values, after: Values) =>
 const ofCluster = ({
   allow_outage,
   interrupt_jobs,
+  accept_warnings,
   user,
   password_env,
   registry_login: login,
@@ -125,6 +126,7 @@ const ofCluster = ({
 }: ClusterJson): Values => ({
   allow_outage: String(allow_outage),
   interrupt_jobs: String(interrupt_jobs !== false),
+  accept_warnings: accept_warnings?.join(', ') ?? NONE,
   'starrocks.user': user ?? ROOT_USER,
   'starrocks.password': password_env ?? NONE,
   ...(login !== undefined && { 'images.login': `${login.user} with ${login.password_env} at ${login.registry}` }),

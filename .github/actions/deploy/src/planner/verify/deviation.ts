@@ -1,4 +1,5 @@
 import { bracketIpv6 } from '#compiler/contract/address.ts';
+import type { HealthCheck, HealthLevel } from '#compiler/health/health-check.ts';
 import type { SqlConfigDeviation } from '../world/by-sql/reconciler-types.ts';
 
 export type DeviationKind =
@@ -11,7 +12,6 @@ export type DeviationKind =
   | 'silent'
   | 'data-lost'
   | 'not-joined'
-  | 'lagging'
   | 'wrong-role'
   | 'wrong-version'
   | 'wrong-image'
@@ -25,16 +25,16 @@ export type DeviationKind =
   | 'changed-although-not-named'
   | 'balance-held'
   | 'blacklisted'
-  | 'wrong-clock'
   | 'disks-lost-set'
-  | 'replicas-differ'
+  | 'health-unread'
   | SqlConfigDeviation['kind']
   | 'no-new-backup'
   | 'no-proven-backup';
 
 /** A difference between the cluster and its declaration. */
 export interface Deviation {
-  readonly kind: DeviationKind;
+  /** For a finding of a health check, the name of the check. */
+  readonly kind: DeviationKind | HealthCheck['name'];
   /** With only `warning` deviations, the cluster still counts as matching cluster.yaml. */
   readonly severity: 'error' | 'warning';
   /** `address/service`; `address:port` for an undeclared node; null for the whole cluster. */
@@ -45,10 +45,18 @@ export interface Deviation {
   readonly hint: string;
   /** Set if this is only a warning because `--hosts` or `--service` has left the node out of the run. */
   readonly left_out?: true;
+  /** Only for a finding of a health check. `found` is then a whole sentence. */
+  readonly health?: HealthLevel;
 }
 
+/** Whether a health check has warned or failed. */
+export const isHealthTrouble = ({ health }: Deviation): boolean => health === 'warn' || health === 'fail';
+
+/** Whether the deviation only says that something could not be read, and so was not judged. */
+export const isUnreadFact = ({ kind }: Deviation): boolean => kind === 'health-unread' || kind === 'settings-unread';
+
 /** Deviations that a pending change would fix. All others mean that a node does not work. */
-const FIXED_BY_A_CHANGE: ReadonlySet<DeviationKind> = new Set([
+const FIXED_BY_A_CHANGE: ReadonlySet<Deviation['kind']> = new Set<DeviationKind>([
   ...(['missing', 'stranger', 'decommissioned', 'wrong-role', 'wrong-version'] as const),
   ...(['wrong-image', 'wrong-ports', 'wrong-location'] as const),
 ]);

@@ -1,7 +1,5 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
-import { CLOCK_FIX, clockOffsetFromFrontends } from '../conditions/clock.ts';
-import { formatFixAdvice } from '../conditions/condition.ts';
 import {
   type ClusterView,
   frontendRoleDiffers,
@@ -9,7 +7,7 @@ import {
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../world/cluster-view.ts';
-import { isTimedOutAnswer, leaderRow, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
+import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
 import {
   declaredAndReportedPorts,
   declaredEndpoint,
@@ -37,6 +35,7 @@ import {
   type World,
 } from '../world/world.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
+import { healthDeviations } from './health-deviations.ts';
 import {
   blacklistDeviations,
   describeDrainProgress,
@@ -46,14 +45,7 @@ import {
   sqlManagedConfigDeviations,
   unreadableSettingDeviations,
 } from './service-deviations.ts';
-import { roughDuration } from './time-span.ts';
 import { unexpectedMemberChanges } from './unexpected-changes.ts';
-
-/**
- * Journal entries that a follower may lag behind. A row shows the position of the last heartbeat, up to 5 s ago, and a
- * busy leader writes some hundred entries per second.
- */
-const lagAllowed = 10_000;
 
 /**
  * Checks that the cluster matches generated/, and that nodes which the run did not touch are unchanged.
@@ -75,6 +67,7 @@ export function verifyCluster(
     return [
       ...withoutLeader(readOnlyView(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
       ...lostDataDeviations(own, after),
+      ...healthDeviations(readOnlyView(own, after)),
       ...down.filter(
         ({ node, hint }) =>
           hint === START_HINT || hint === RESUME_REBOOT_HINT || errorAnswerOf(after, node ?? '') !== null,
@@ -89,7 +82,6 @@ export function verifyCluster(
     ...blacklistDeviations(v),
     ...identities(own, after, rows),
     ...lostDataDeviations(own, after),
-    ...wrongClocks(readOnlyView(own, after)),
     ...hosts.flatMap(host => [
       ...(host.fe === null ? [] : frontend(v, host, host.fe, rows)),
       ...host.be.flatMap(be => backend(v, host, be, rows)),
@@ -98,6 +90,7 @@ export function verifyCluster(
       ...disksLostSet(host, after),
     ]),
     ...undeclared(v),
+    ...healthDeviations(readOnlyView(own, after)),
     ...manuallyChangedSettingWarnings(v),
     ...(before === null ? [] : unexpectedMemberChanges([...desired.hosts, ...after.leaving], before, rows, named)),
   ];
@@ -180,13 +173,6 @@ function clusterAsWhole(v: ClusterView, rows: ClusterStatusRows): Deviation[] {
     found.push(finding('no-leader', null, 'one FE with Role LEADER', 'no row says LEADER', startFollowers));
   }
   found.push(...sqlManagedConfigDeviations(v, null));
-  const differ = rows.inconsistent_tablets ?? 0;
-  if (differ > 0) {
-    const what = `${differ} ${differ === 1 ? 'tablet has replicas' : 'tablets have replicas'} with different data`;
-    const hint =
-      "Queries may return either data. `SHOW PROC '/statistic/DbId'` lists these tablets. Find the wrong replica, and set its status to bad with `ADMIN SET REPLICA STATUS`: StarRocks then copies a good one.";
-    found.push(finding('replicas-differ', null, 'the same data in all replicas of a tablet', what, hint, 'warning'));
-  }
   return found;
 }
 
@@ -200,15 +186,6 @@ function balanceHeld(desired: ClusterJson, after: World): Deviation[] {
   const found = `its old settings are saved on ${where}, and nobody has restored them`;
   const hint = 'Deploy: it finishes the upgrade or the revert, then restores tablet balancing.';
   return [finding('balance-held', null, 'tablet balancing as it was before the release changed', found, hint)];
-}
-
-function wrongClocks({ desired, machines }: ClusterView): Deviation[] {
-  return desired.hosts.flatMap(({ address }) => {
-    const away = clockOffsetFromFrontends(address, { desired, machines });
-    if (away === null) return [];
-    const found = `${roughDuration(Math.abs(away.ms) / 1000)} ${away.ms > 0 ? 'ahead' : 'behind'}`;
-    return [finding('wrong-clock', address, `the clock of ${away.from}`, found, formatFixAdvice(CLOCK_FIX), 'warning')];
-  });
 }
 
 /**
@@ -311,12 +288,7 @@ function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: Clust
   ];
   // The row of a dead FE shows values from before it died, and its ErrMsg explains nothing (seen on a real FE).
   if (!row.alive) return [...found, dead(node, host, '')];
-  return [
-    ...found,
-    ...wrongVersion(node, v.desired, row.version),
-    ...notJoined(node, row),
-    ...lagging(node, row, rows),
-  ];
+  return [...found, ...wrongVersion(node, v.desired, row.version), ...notJoined(node, row)];
 }
 
 function wrongRole(node: string, fe: FeService, row: FrontendRow): Deviation[] {
@@ -330,15 +302,6 @@ function notJoined(node: string, row: FrontendRow): Deviation[] {
   const hint =
     'Check that it has the http_port and edit_log_port of the other FEs, and that the FEs can reach each other.';
   return [finding('not-joined', node, 'Join true', 'Join false', hint)];
-}
-
-function lagging(node: string, row: FrontendRow, rows: ClusterStatusRows): Deviation[] {
-  const leader = leaderRow(rows.frontends);
-  const behind = leader === undefined ? 0 : leader.replayed_journal_id - row.replayed_journal_id;
-  if (leader === undefined || behind <= lagAllowed) return [];
-  const hint = 'Stop no other FE until it has caught up. If it stays behind, check its disk and its log.';
-  const expected = `ReplayedJournalId within ${lagAllowed} of ${leader.replayed_journal_id}`;
-  return [finding('lagging', node, expected, `${row.replayed_journal_id}, ${behind} behind`, hint)];
 }
 
 function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: ClusterStatusRows): Deviation[] {

@@ -88,7 +88,7 @@ export function describeNodes(nodes: readonly ClusterNode[]): string {
   return nodes.length === 1 ? `the ${kind} on ${hosts}` : `${plural(nodes.length, kind)} (${hosts})`;
 }
 
-/** A setting that can change at runtime, with the value that the running node reports. */
+/** A setting with the value that the running node reports. */
 export interface RunningSetting {
   readonly name: string;
   /** Older names, which a conf file may use. */
@@ -96,6 +96,8 @@ export interface RunningSetting {
   readonly value: string;
   /** The setting's default value. Only BEs report it. */
   readonly byDefault?: string;
+  /** The setting cannot change at runtime, so it cannot drift. Only FEs report such settings. */
+  readonly isFixed?: true;
 }
 
 /** The runtime settings that each node reports, by `address/service`. */
@@ -133,7 +135,7 @@ export function findSettingDrift(
     if (!shown.known) return [[node.key, shown]];
     const compare = comparer(desired, node, texts);
     const drift = shown.value
-      .flatMap(setting => (held.includes(setting.name) ? [] : compare(setting)))
+      .flatMap(setting => (setting.isFixed || held.includes(setting.name) ? [] : compare(setting)))
       .map(({ live, ...one }) =>
         live === undefined || (node.service.kind === 'fe' && !isForAll([one.name, live])) ? one : { ...one, live },
       );

@@ -1,4 +1,5 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { FolderDisk, MetricSample } from '#compiler/health/health-check.ts';
 
 /** A fact, or the reason why it is unknown. An unknown fact never permits stopping a node. */
 export type KnownOrUnknown<T> =
@@ -60,6 +61,19 @@ export interface World {
   readonly blacklist_denied?: true;
   /** Tables with one or two replicas, as `database.table`. Observed only if a BE may have to stop. */
   readonly low_replica_tables?: KnownOrUnknown<readonly string[]>;
+  /** What the health checks need of each running node, by `address/service`. A run that changes nothing reads more. */
+  readonly vitals?: Readonly<Record<string, NodeVitals>>;
+  /** The table of each tablet without a readable replica. Observed only by runs that change nothing. */
+  readonly unreadable_tablets?: KnownOrUnknown<readonly string[]>;
+}
+
+/** Facts of a running node that only the health checks read. Each is absent if nobody has tried to read it. */
+export interface NodeVitals {
+  readonly settings?: Readonly<Record<string, string>>;
+  readonly metrics?: KnownOrUnknown<readonly MetricSample[]>;
+  /** Keys of `fe_conf` or `be_conf` that the node does not list among its settings. */
+  readonly unknown_keys?: KnownOrUnknown<readonly string[]>;
+  readonly certificate_days_left?: KnownOrUnknown<number>;
 }
 
 /** Whether a node does its work. With an `error`, the node runs even if it does not. */
@@ -228,6 +242,8 @@ export interface ObservedMachine {
   /** The state of the virtual IP on this machine; absent if keepalived neither runs there nor was killed there. */
   readonly keepalived?: KeepalivedState;
   readonly disks: readonly Disk[];
+  /** The disks of data folders that a container still uses, while cluster.yaml names others; absent if there are none. */
+  readonly former_disks?: readonly FolderDisk[];
   /** Bytes of RAM. */
   readonly memory: number;
   /** Image id by declared image reference; null if the machine does not have the image. */

@@ -23,7 +23,7 @@ import {
 } from './docker-inspect.ts';
 import observeScript from './observe.sh';
 import { parsePortListeners, unmanagedStarRocksProcesses } from './processes.ts';
-import { parseBeData, parseDataMoveProgress, parseDisks, parseFeData } from './stored-data.ts';
+import { parseBeData, parseDataMoveProgress, parseDisks, parseFeData, parseFormerDisks } from './stored-data.ts';
 import { whyDockerIsUnfit } from './unfit-docker.ts';
 
 const foldersFor = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
@@ -174,6 +174,7 @@ export function parseObservedMachine(
     listeners: parsePortListeners(host, text('listening'), text('holders'), pids),
     ...keepalivedOf(text('keepalived')),
     disks: parseDisks(text('disks'), text('df')),
+    ...(text('former') !== '' && { former_disks: parseFormerDisks(text('former'), text('former_df')) }),
     memory: Number(memory) * 1024,
     images: { ...before.images, ...imagesOf(text('images')) },
     lock: found('lock') === null ? null : lockOf(text('lock')),

@@ -305,7 +305,7 @@ was_brought() {
 
 # lies SERVICE NAME FOLDER: sets `lies` to where this data is: in the folder that the container mounts, or else in the one
 # from which FOLDER gets a copy, as long as that is not whole
-copies='' taken='' brought=''
+copies='' taken='' brought='' former=''
 lies() {
   lies=$3 whole=yes
   if [ -r "$3/.starrocks-ha-copy" ]; then
@@ -316,6 +316,7 @@ lies() {
   case $mounted in
     *"$line_end$1 $2 "*)
       lies=${mounted#*"$line_end$1 $2 "} lies=${lies%%"$line_end"*}
+      [ "$lies" = "$3" ] || former=$former$lies$line_end
       if [ "$lies" = "$3" ] || [ -r "$3/.starrocks-ha-copy" ] || is_bare "$3"; then return; fi
       if was_brought "$lies" "$3"; then lies=$3 brought=$brought$3$line_end; else taken=$taken$3$line_end; fi
       ;;
@@ -411,6 +412,10 @@ done
 table=$(df -aPk "$@" 2>/dev/null) || table=$(echo head; for path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)
 fact disks "$told"
 fact df "$table"
+if [ -n "$former" ]; then
+  fact former "$former"
+  fact former_df "$(printf '%s' "$former" | while IFS= read -r path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)"
+fi
 [ -z "$absent" ] || fact unmounted "$absent"
 
 # --- listeners on the wanted ports: address, port, inode, then the processes that hold the sockets. The kernel names them

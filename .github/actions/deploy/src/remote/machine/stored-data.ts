@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
 import type { BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { FolderDisk } from '#compiler/health/health-check.ts';
 import {
   type BeData,
   type DataFolderCopy,
@@ -161,17 +162,23 @@ export function parseDataMoveProgress(text: string, clock: number): Pick<Observe
  */
 export function parseDisks(folders: string, table: string): Disk[] {
   const rows = table.split('\n').slice(1);
-  return splitIntoLineGroups(folders, 2).map(([path = '', access], index) => {
-    // Match from the right: the name of a network share may contain blanks.
-    const [, total = '0', free = '0', mount] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(rows[index] ?? '') ?? [];
-    return {
-      path,
-      free: Number(free) * 1024,
-      total: Number(total) * 1024,
-      access: accessOf(access),
-      ...(mount !== undefined && { mount }),
-    };
-  });
+  return splitIntoLineGroups(folders, 2).map(([path = '', access], index) => ({
+    path,
+    ...parseDfRow(rows[index] ?? ''),
+    access: accessOf(access),
+  }));
+}
+
+/** @param table one row of `df -Pk` for each line of `folders`, without a heading */
+export function parseFormerDisks(folders: string, table: string): FolderDisk[] {
+  const rows = table.split('\n');
+  return splitIntoLineGroups(folders, 1).map(([path = ''], index) => ({ path, ...parseDfRow(rows[index] ?? '') }));
+}
+
+function parseDfRow(row: string): Pick<Disk, 'free' | 'total' | 'mount'> {
+  // Match from the right: the name of a network share may contain blanks.
+  const [, total = '0', free = '0', mount] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(row) ?? [];
+  return { free: Number(free) * 1024, total: Number(total) * 1024, ...(mount !== undefined && { mount }) };
 }
 
 const accessOf = (said: string | undefined): Disk['access'] =>

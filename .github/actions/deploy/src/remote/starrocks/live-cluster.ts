@@ -6,6 +6,7 @@ import { LiveProbes } from './live/probes.ts';
 import { LiveReplicas } from './live/replicas.ts';
 import { LiveSettings } from './live/settings.ts';
 import { LiveStatements } from './live/statements.ts';
+import { LiveVitals } from './live/vitals.ts';
 import type { SqlAccount } from './login.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 
@@ -17,6 +18,7 @@ export class LiveCluster {
   readonly replicas: LiveReplicas;
   readonly settings: LiveSettings;
   readonly statements: LiveStatements;
+  readonly vitals: LiveVitals;
 
   constructor(desired: ClusterJson, routes: ClusterRoutes, account: SqlAccount, volume: VolumeSettings | undefined) {
     const { http_port, query_port } = desired.fe_ports;
@@ -27,6 +29,7 @@ export class LiveCluster {
     this.replicas = new LiveReplicas(this.#access);
     this.settings = new LiveSettings(this.#access);
     this.statements = new LiveStatements(this.#access, this.members, this.probes);
+    this.vitals = new LiveVitals(this.#access);
   }
 
   /** The FEs whose machines were reached. */

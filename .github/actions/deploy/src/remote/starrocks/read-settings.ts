@@ -3,15 +3,17 @@ import { groupBy } from '../../base/group-by.ts';
 import type { RunningSetting } from '../../planner/world/setting-drift.ts';
 import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/world.ts';
 import type { SqlConnection } from './client.ts';
-import { type FeQueryOptions, type MachineRoute, queryFeOrNull } from './cluster-state.ts';
 import { UNSUPPORTED_RELEASE_HINT } from './rows.ts';
 import { formerNamesOfFeSetting, SHOW_FE_SETTINGS } from './survey-statements.ts';
 
-/** Reads the settings that can change while the FE runs. Only the FE that is asked answers, with its own values. */
-export async function readMutableFeSettings(sql: SqlConnection): Promise<RunningSetting[]> {
-  return (await sql.query(SHOW_FE_SETTINGS))
-    .filter(row => row['IsMutable'] === 'true')
-    .map(row => ({ name: row['Key'] ?? '', aliases: formerNamesOfFeSetting(row), value: row['Value'] ?? '' }));
+/** Reads all settings of an FE. Only the FE that is asked answers, with its own values. */
+export async function readFeSettings(sql: SqlConnection): Promise<RunningSetting[]> {
+  return (await sql.query(SHOW_FE_SETTINGS)).map(row => ({
+    name: row['Key'] ?? '',
+    aliases: formerNamesOfFeSetting(row),
+    value: row['Value'] ?? '',
+    ...(row['IsMutable'] !== 'true' && { isFixed: true }),
+  }));
 }
 
 /** A BE setting that StarRocks has renamed. A BE shows it under both names (config.h). */
@@ -61,21 +63,14 @@ export async function readMutableBeSettings(
   );
 }
 
-/**
- * Reads settings of all BEs that run.
- * @param names lower-case letters and `_`
- * @returns the values with their names; [] if they cannot be read
- */
-export async function observeBeSettings(
-  ask: MachineRoute,
+/** Reads these settings of all BEs that run, and returns each value with its name. */
+export async function readBeSettings(
+  sql: SqlConnection,
   names: readonly string[],
-  options: FeQueryOptions,
 ): Promise<readonly (readonly [name: string, value: string])[]> {
   const list = names.map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
-  const rows = await queryFeOrNull(ask, options, sql =>
-    sql.query(`SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN (${list})`),
-  );
-  return (rows ?? []).map(row => [row['NAME'] ?? '', row['VALUE'] ?? '']);
+  const rows = await sql.query(`SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN (${list})`);
+  return rows.map(row => [row['NAME'] ?? '', row['VALUE'] ?? '']);
 }
 
 /**

@@ -3,12 +3,7 @@ import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/wor
 import type { RunningSettings } from '../../../planner/world/setting-drift.ts';
 import { knownValue, unknownWithReason, type World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason, queryFeOrNull } from '../cluster-state.ts';
-import {
-  observeBeSettings,
-  readMutableBeSettings,
-  readMutableFeSettings,
-  readUpgradeSettings,
-} from '../read-settings.ts';
+import { readBeSettings, readFeSettings, readMutableBeSettings, readUpgradeSettings } from '../read-settings.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
 /** Reads the settings with which the nodes run. */
@@ -56,7 +51,7 @@ export class LiveSettings {
       const ask = answers === true ? this.#access.routes.ask(host.address) : undefined;
       return ask === undefined
         ? []
-        : queryFeOrFailureReason(ask, this.#access.options, readMutableFeSettings).then(all => [key, all] as const);
+        : queryFeOrFailureReason(ask, this.#access.options, readFeSettings).then(all => [key, all] as const);
     });
     const backends = async () => {
       const nodes = v.backends.filter(({ row, answers }) => row?.alive === true && answers === true);
@@ -77,9 +72,9 @@ export class LiveSettings {
     return Object.fromEntries((await Promise.all([Promise.all(frontends), backends()])).flat());
   }
 
-  /** Reads these settings of the BEs that run, through the first FE that was reached. */
-  async beSettings(names: readonly string[]): ReturnType<typeof observeBeSettings> {
+  /** Reads these settings of the BEs that run, through the first FE that was reached; [] if that fails. */
+  async beSettings(names: readonly string[]): ReturnType<typeof readBeSettings> {
     const [ask] = this.#access.frontends();
-    return ask === undefined ? [] : observeBeSettings(ask, names, this.#access.options);
+    return (ask && (await queryFeOrNull(ask, this.#access.options, sql => readBeSettings(sql, names)))) ?? [];
   }
 }

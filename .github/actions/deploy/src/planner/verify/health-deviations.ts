@@ -1,0 +1,31 @@
+import type { ClusterView } from '../world/cluster-view.ts';
+import { type HealthFinding, healthFindingsOf } from '../world/health/cluster-health.ts';
+import type { Deviation } from './deviation.ts';
+
+/** Returns what the health checks find. A failure is an error; a warning and an unreadable fact are warnings. */
+export function healthDeviations(v: ClusterView): Deviation[] {
+  const found = healthFindingsOf(v);
+  // Several checks read the same fact, and one sentence says that it is unreadable.
+  const unread = new Map(found.flatMap(one => (one.level === 'unknown' ? [[`${one.node} ${one.says}`, one]] : [])));
+  return [...found.filter(({ level }) => level !== 'unknown').map(trouble), ...[...unread.values()].map(unreadFact)];
+}
+
+const trouble = ({ check, level, node, says }: HealthFinding): Deviation => ({
+  kind: check.name,
+  severity: level === 'fail' ? 'error' : 'warning',
+  node,
+  expected: check.expected,
+  found: says,
+  hint: `${check.why} ${check.wayOut}`,
+  health: level,
+});
+
+const unreadFact = ({ check, node, says }: HealthFinding): Deviation => ({
+  kind: 'health-unread',
+  severity: 'warning',
+  node,
+  expected: check.expected,
+  found: says,
+  hint: 'Look again later.',
+  health: 'unknown',
+});

@@ -1,0 +1,53 @@
+import type { HealthCheck, HealthLevel } from '#compiler/health/health-check.ts';
+import { type JudgedCheck, judgeHealth } from '#compiler/health/health-checks.ts';
+import type { ClusterView, FeNode } from '../cluster-view.ts';
+import { memoize } from '../memoize.ts';
+import { clusterFactsOf, frontendFactsOf, machineFactsOf, nodeFactsOf } from './health-facts.ts';
+
+/** What a health check has found in one place. */
+export interface HealthFinding {
+  readonly check: HealthCheck;
+  readonly level: HealthLevel;
+  /** `address/service`, the address of a machine, or null for the whole cluster. */
+  readonly node: string | null;
+  /** One sentence that names the place and says how much is left. */
+  readonly says: string;
+}
+
+const at = (node: string | null, found: readonly JudgedCheck[]): HealthFinding[] =>
+  found.map(one => ({ ...one, node }));
+
+/** Runs every health check on the declared nodes and machines. Leaves out the warnings that cluster.yaml accepts. */
+export function healthFindingsOf(v: ClusterView): HealthFinding[] {
+  const accepted = v.desired.accept_warnings ?? [];
+  return [
+    ...v.frontends.flatMap(node => at(node.key, judgeHealth('fe', frontendFactsOf(v, node)))),
+    ...v.backends.flatMap(node => at(node.key, judgeHealth('be', nodeFactsOf(v, node)))),
+    ...v.desired.hosts.flatMap(host => at(host.address, judgeHealth('machine', machineFactsOf(v, host)))),
+    ...at(null, judgeHealth('cluster', clusterFactsOf(v))),
+  ].filter(({ check, level }) => level === 'fail' || !accepted.includes(check.name));
+}
+
+const failuresOfFrontend = (v: ClusterView, node: FeNode): HealthFinding[] =>
+  [
+    ...at(node.key, judgeHealth('fe', frontendFactsOf(v, node))),
+    ...at(node.host.address, judgeHealth('machine', machineFactsOf(v, node.host))),
+  ].filter(({ level }) => level === 'fail');
+
+/** The planner asks again for each gate, and the proof for thousands of views. */
+const failuresByFrontend = memoize((_: ClusterView) => new Map<FeNode, HealthFinding[]>());
+
+/** Returns why this FE does not count for the majority although it answers; null if its health is no reason. */
+export function whyNodeDoesNotCount(v: ClusterView, node: FeNode): HealthFinding | null {
+  const known = failuresByFrontend(v);
+  const failures = known.get(node) ?? failuresOfFrontend(v, node);
+  known.set(node, failures);
+  return failures.find(({ check }) => check.costsFrontend !== undefined) ?? null;
+}
+
+/**
+ * Returns why this FE could not start again; null if its health is no reason. A new container would have the folders
+ * of cluster.yaml, so their disks count, and not those that the FE uses now.
+ */
+export const whyNodeCouldNotStart = (v: ClusterView, node: FeNode): HealthFinding | null =>
+  failuresOfFrontend(v, { ...node, container: null }).find(({ check }) => check.costsFrontend === 'start') ?? null;

@@ -1,0 +1,66 @@
+/** Works out which facts a run has to read of running nodes for the health checks, and what their settings show. */
+import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
+import { healthSettingNames } from '#compiler/health/health-checks.ts';
+import { type ClusterNode, type ClusterView, observedReleases } from '../cluster-view.ts';
+import { parseCompiledConf } from '../conf-values.ts';
+import { confPath, type MachineFileReader } from '../live-changes.ts';
+import type { RunningSettings } from '../setting-drift.ts';
+import type { UnhealthyTablet } from '../unhealthy-tablets.ts';
+import { type ClusterStatusRows, knownValue, type NodeVitals, type World } from '../world.ts';
+
+/** The files of each machine: as cluster.yaml declares them, and as the machine has them. */
+export interface ConfFiles {
+  readonly wanted: MachineFileReader;
+  readonly now: MachineFileReader;
+}
+
+const confText = ({ host, service }: ClusterNode, files: MachineFileReader): string =>
+  files(host.address, confPath(host, service.name)) ?? '';
+
+/**
+ * Returns the keys of `fe_conf` or `be_conf` that this node should know. Keys in capitals are for its start script. A
+ * node that still runs another release cannot tell which keys the declared one has.
+ */
+export function declaredConfKeys({ desired }: ClusterView, node: ClusterNode, { wanted }: ConfFiles): string[] {
+  if (observedReleases(node).told !== desired.version) return [];
+  const lines = confText(node, wanted).split(USER_CONF_SECTION_HEADING)[1] ?? '';
+  return [...parseCompiledConf(lines, {}).keys()].filter(key => /^[a-z]/.test(key));
+}
+
+export const servesTls = (node: ClusterNode, { now }: ConfFiles): boolean =>
+  Boolean(parseCompiledConf(confText(node, now), {}).get('ssl_keystore_location'));
+
+/**
+ * Returns for each node the settings that health checks read: as it reports them, or else as its conf file has them. An
+ * FE lists all its settings, so that also shows the keys that it does not know.
+ */
+export function vitalsFromSettings(
+  v: ClusterView,
+  files: ConfFiles,
+  running: RunningSettings,
+): NonNullable<World['vitals']> {
+  const ofNode = (node: ClusterNode): NodeVitals => {
+    const answer = running[node.key];
+    const listed = answer?.known === true ? answer.value : undefined;
+    const conf = parseCompiledConf(confText(node, files.now), {});
+    const settings = healthSettingNames(node.service.kind).flatMap(name => {
+      const value = listed?.find(one => one.name === name)?.value ?? conf.get(name);
+      return value === undefined ? [] : [[name, value] as const];
+    });
+    if (listed === undefined || node.service.kind === 'be') return { settings: Object.fromEntries(settings) };
+    const isListed = (key: string) => listed.some(({ name, aliases }) => name === key || aliases.includes(key));
+    const unknown = declaredConfKeys(v, node, files).filter(key => !isListed(key));
+    return { settings: Object.fromEntries(settings), unknown_keys: knownValue(unknown) };
+  };
+  return Object.fromEntries([...v.frontends, ...v.backends].map(node => [node.key, ofNode(node)]));
+}
+
+/** Whether tablets of users are unhealthy. Only then can one of them be unreadable. */
+export const hasUnhealthyUserTablets = ({ unhealthy_tablets, own_unhealthy = 0 }: ClusterStatusRows): boolean =>
+  (unhealthy_tablets ?? 0) > own_unhealthy;
+
+/** Returns the table of each tablet of a user that no living BE has whole. */
+export function tablesOfUnreadableTablets({ backends }: ClusterStatusRows, all: readonly UnhealthyTablet[]): string[] {
+  const alive = new Set(backends.flatMap(row => (row.alive ? row.id : [])));
+  return all.flatMap(({ table, is_own, whole_on }) => (is_own || whole_on.some(id => alive.has(id)) ? [] : table));
+}

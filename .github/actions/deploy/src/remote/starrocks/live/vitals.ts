@@ -1,0 +1,113 @@
+import { healthMetricNames } from '#compiler/health/health-checks.ts';
+import {
+  type BeNode,
+  type ClusterView,
+  isContainerRunning,
+  readOnlyView,
+} from '../../../planner/world/cluster-view.ts';
+import {
+  type ConfFiles,
+  declaredConfKeys,
+  hasUnhealthyUserTablets,
+  servesTls,
+  tablesOfUnreadableTablets,
+} from '../../../planner/world/health/vitals.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  type NodeVitals,
+  unknownWithReason,
+  type World,
+} from '../../../planner/world/world.ts';
+import { queryFeOrFailureReason } from '../cluster-state.ts';
+import { readCertificateExpiry } from '../read-certificate.ts';
+import { readBeMetrics, readFeMetrics } from '../read-metrics.ts';
+import { readBeSettings } from '../read-settings.ts';
+import { errorMessageWithoutPeriod } from '../sql-failure.ts';
+import { readUnhealthyTablets } from '../table-replicas.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+
+type VitalsOfNode = readonly [key: string, vitals: NodeVitals];
+
+const DAY_MS = 86_400_000;
+
+const reading = <T>(work: Promise<T>): Promise<KnownOrUnknown<T>> =>
+  work.then(knownValue, error => unknownWithReason(errorMessageWithoutPeriod(error)));
+
+/** Reads the facts for health checks that an ordinary observation lacks. */
+export class LiveVitals {
+  readonly #access: ClusterAccess;
+
+  constructor(access: ClusterAccess) {
+    this.#access = access;
+  }
+
+  /**
+   * Asks each FE for its metrics and its certificate, and one FE about all BEs and tablets, all at once. Skips nodes
+   * that are known to be down or silent: they are reported anyway, and would only cost their time limit.
+   */
+  async read(world: World, files: ConfFiles): Promise<Pick<World, 'vitals' | 'unreadable_tablets'>> {
+    const v = readOnlyView(this.#access.desired, world);
+    const [frontends, backends, tablets] = await Promise.all([
+      this.#ofFrontends(v, files),
+      this.#ofBackends(v, files),
+      this.#unreadableTablets(v),
+    ]);
+    return { vitals: Object.fromEntries([...frontends, ...backends]), ...(tablets && { unreadable_tablets: tablets }) };
+  }
+
+  #ofFrontends({ frontends }: ClusterView, files: ConfFiles): Promise<VitalsOfNode[]> {
+    const { routes, options } = this.#access;
+    const running = frontends.flatMap(node => {
+      const ask = node.answers === true && isContainerRunning(node) ? routes.ask(node.host.address) : undefined;
+      return ask === undefined ? [] : { node, ask };
+    });
+    return Promise.all(
+      running.map(async ({ node, ask }): Promise<VitalsOfNode> => {
+        const daysLeft = async (): Promise<number> => {
+          const expiry = await readCertificateExpiry(ask, options);
+          if (expiry === null) throw new Error('it offers no TLS, although its conf names a key store');
+          return (expiry.getTime() - Date.now()) / DAY_MS;
+        };
+        const [metrics, certificate] = await Promise.all([
+          reading(readFeMetrics(ask, healthMetricNames('fe'), options)),
+          servesTls(node, files) ? reading(daysLeft()) : undefined,
+        ]);
+        return [node.key, { metrics, ...(certificate && { certificate_days_left: certificate }) }];
+      }),
+    );
+  }
+
+  async #ofBackends(v: ClusterView, files: ConfFiles): Promise<VitalsOfNode[]> {
+    const { backends, world } = v;
+    const nodes = backends.filter(({ row, answers }) => row?.alive === true && answers === true);
+    if (nodes.length === 0) return [];
+    const keysOf = (node: BeNode) => declaredConfKeys(v, node, files);
+    const declared = [...new Set(nodes.flatMap(keysOf))];
+    const way = this.#access.wayToBackends(world);
+    const answer = way.known
+      ? await queryFeOrFailureReason(way.value, this.#access.options, async sql => ({
+          metrics: await readBeMetrics(sql, healthMetricNames('be')),
+          listed: new Set(declared.length === 0 ? [] : (await readBeSettings(sql, declared)).map(([name]) => name)),
+        }))
+      : way;
+    return nodes.map((node): VitalsOfNode => {
+      if (!answer.known) return [node.key, { metrics: answer }];
+      const { metrics, listed } = answer.value;
+      const own = metrics.get(node.row?.id ?? '');
+      if (own === undefined) return [node.key, { metrics: unknownWithReason('be_metrics has no rows for it') }];
+      return [
+        node.key,
+        { metrics: knownValue(own), unknown_keys: knownValue(keysOf(node).filter(key => !listed.has(key))) },
+      ];
+    });
+  }
+
+  async #unreadableTablets({ rows }: ClusterView): Promise<World['unreadable_tablets']> {
+    if (rows === null) return undefined;
+    if (rows.unhealthy_tablets === null) return unknownWithReason('the leader did not count its tablets in time');
+    if (!hasUnhealthyUserTablets(rows)) return undefined;
+    const tablets = await this.#access.askLeader(rows.leader, readUnhealthyTablets);
+    return tablets.known ? knownValue(tablesOfUnreadableTablets(rows, tablets.value)) : tablets;
+  }
+}

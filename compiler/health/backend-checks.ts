@@ -1,0 +1,141 @@
+/** The health checks of BEs. Their metrics are those of StarRocks 3.4 to 4.2 (starrocks_metrics.cpp). */
+import {
+  type FolderDisk,
+  failure,
+  formatGigabytes,
+  type HealthCheck,
+  judgeReading,
+  type NodeFacts,
+  sampleValue,
+  warning,
+} from './health-check.ts';
+
+/** Up to this share the data cache may fill a disk. Above it, the cache gives way (disk_high_level of the BE). */
+const FILLING = 0.9;
+
+/** A BE takes no load into a disk that is beyond both limits. The leader's own limits have the same defaults. */
+const FLOOD_STAGE = { storage_flood_stage_usage_percent: 95, storage_flood_stage_left_capacity_bytes: 100 * 2 ** 30 };
+
+const usedShare = ({ free, total }: FolderDisk): number => 1 - free / total;
+
+const refusesLoads = (disk: FolderDisk, setting: NodeFacts['setting']): boolean =>
+  100 * usedShare(disk) >= setting('storage_flood_stage_usage_percent') &&
+  disk.free <= setting('storage_flood_stage_left_capacity_bytes');
+
+const describeDisk = (address: string, disk: FolderDisk): string =>
+  `The disk of ${disk.path} on ${address} is ${Math.floor(100 * usedShare(disk))} % full, with ${formatGigabytes(disk.free)} free.`;
+
+const MAKE_ROOM =
+  'Drop tables or partitions with `DROP … FORCE`, which skips the recycle bin. Or add a disk to `be.storage`, or a machine, and deploy.';
+
+const DISK_FILLING: HealthCheck<'be'> = {
+  name: 'disk-filling',
+  subject: 'be',
+  expected: 'room for its data',
+  warns: `when a disk of its data is more than ${100 * FILLING} % full`,
+  why: 'Loads fail when it is full.',
+  wayOut: MAKE_ROOM,
+  settings: FLOOD_STAGE,
+  judge: ({ address, disks, setting }) =>
+    judgeReading(disks, `the disks of ${address}`, all => {
+      const disk = all.find(one => usedShare(one) > FILLING && !refusesLoads(one, setting));
+      return disk === undefined ? null : warning(describeDisk(address, disk));
+    }),
+  alert: ({ of }) => ({
+    name: 'StarRocksDiskFilling',
+    severity: 'warning',
+    expr: `1 - ${of('starrocks_be_disks_avail_capacity')} / ${of('starrocks_be_disks_total_capacity')} > ${FILLING}`,
+    for: '15m',
+    summary:
+      'The disk of {{ $labels.service }} on {{ $labels.host }} is {{ $value | humanizePercentage }} full ({{ $labels.path }} in the container).',
+    note: 'Up to 90 % the data cache may fill the disk: above that it gives way (disk_high_level of the BE).',
+  }),
+};
+
+export const DISK_FULL: HealthCheck<'be'> = {
+  name: 'disk-full',
+  subject: 'be',
+  code: 'D_STORAGE_DISK',
+  expected: 'room for its data',
+  fails: 'at the limits of the BE, `storage_flood_stage_…`: 95 % full and less than 100 GiB free',
+  why: 'StarRocks refuses every load into a table with a replica there.',
+  wayOut: MAKE_ROOM,
+  settings: FLOOD_STAGE,
+  judge: ({ address, disks, setting }) =>
+    judgeReading(disks, `the disks of ${address}`, all => {
+      const disk = all.find(one => refusesLoads(one, setting));
+      return disk === undefined ? null : failure(describeDisk(address, disk));
+    }),
+  alert: ({ of, setting }) => ({
+    name: 'StarRocksDiskFull',
+    severity: 'critical',
+    expr: `${of('starrocks_be_disks_avail_capacity')} < ${setting('storage_flood_stage_left_capacity_bytes') / 2 ** 30} * 2^30
+  and ${of('starrocks_be_disks_avail_capacity')} / ${of('starrocks_be_disks_total_capacity')} < ${(100 - setting('storage_flood_stage_usage_percent')) / 100}`,
+    for: '1m',
+    summary:
+      'The disk of {{ $labels.service }} on {{ $labels.host }} has {{ $value | humanize1024 }}B left, and StarRocks loads nothing more into it ({{ $labels.path }} in the container).',
+    note: 'These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).',
+  }),
+};
+
+export const DISK_BROKEN: HealthCheck<'be'> = {
+  name: 'disk-broken',
+  subject: 'be',
+  expected: 'disks that work',
+  fails: 'when the BE has given up a disk that it cannot read or write',
+  why: 'StarRocks rebuilds its replicas on other disks, as far as there are others.',
+  wayOut: 'Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk.',
+  metrics: ['starrocks_be_disks_state', 'starrocks_be_disks_total_capacity'],
+  judge: ({ address, metrics }) =>
+    judgeReading(metrics, `the metrics of the BE on ${address}`, samples => {
+      const pathsWith = (metric: string, isMeant: (value: number) => boolean) =>
+        samples.flatMap(({ name, labels, value }) => (name === metric && isMeant(value) ? (labels['path'] ?? []) : []));
+      // Until its first report, a BE shows 0 for the state and for the size of every disk.
+      const hasReported = pathsWith('starrocks_be_disks_total_capacity', bytes => bytes > 0).length > 0;
+      const [broken] = hasReported ? pathsWith('starrocks_be_disks_state', state => state === 0) : [];
+      return broken === undefined ? null : failure(`The BE on ${address} no longer uses the disk ${broken}.`);
+    }),
+  alert: ({ of }) => ({
+    name: 'StarRocksDiskBroken',
+    severity: 'critical',
+    expr: `${of('starrocks_be_disks_state')} == 0`,
+    for: '5m',
+    summary:
+      '{{ $labels.service }} on {{ $labels.host }} no longer uses a disk, because it cannot read or write it ({{ $labels.path }} in the container).',
+    note: 'A BE reports the state of its disks for the first time a minute after its start.',
+  }),
+};
+
+const MANY_VERSIONS = 0.5;
+
+const TABLET_VERSIONS: HealthCheck<'be'> = {
+  name: 'tablet-versions',
+  subject: 'be',
+  expected: 'tablets with few versions',
+  warns: `when a tablet has ${100 * MANY_VERSIONS} % of \`tablet_max_versions\``,
+  fails: 'beyond that limit',
+  why: 'Loads add versions faster than compaction merges them, and fail at the limit.',
+  wayOut:
+    'Load in fewer and larger batches, and look for `compaction` in be.WARNING. To gain time, raise `tablet_max_versions` under `be_conf` and deploy.',
+  metrics: ['starrocks_be_max_tablet_rowset_num'],
+  settings: { tablet_max_versions: 1000 },
+  judge: ({ address, metrics, setting }) =>
+    judgeReading(metrics, `the metrics of the BE on ${address}`, samples => {
+      const [most, limit] = [
+        sampleValue(samples, 'starrocks_be_max_tablet_rowset_num'),
+        setting('tablet_max_versions'),
+      ];
+      const says = `A tablet of the BE on ${address} has ${most} of at most ${limit} versions.`;
+      if (most > limit) return failure(says);
+      return most >= MANY_VERSIONS * limit ? warning(says) : null;
+    }),
+  alert: ({ of, setting }) => ({
+    name: 'StarRocksTooManyVersions',
+    severity: 'warning',
+    expr: `${of('starrocks_be_max_tablet_rowset_num')} >= ${MANY_VERSIONS} * ${setting('tablet_max_versions')}`,
+    for: '2m',
+    summary: `A tablet of {{ $labels.service }} on {{ $labels.host }} has {{ $value }} of at most ${setting('tablet_max_versions')} versions.`,
+  }),
+};
+
+export const BACKEND_CHECKS: readonly HealthCheck<'be'>[] = [DISK_FILLING, DISK_FULL, DISK_BROKEN, TABLET_VERSIONS];

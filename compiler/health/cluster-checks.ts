@@ -1,0 +1,78 @@
+/** The health checks that are about no single kind of node: clocks, conf files and tablets. */
+import { abbreviateList, plural } from '../diagnostics/message-text.ts';
+import { failure, type HealthCheck, judgeReading, type NodeFacts, warning } from './health-check.ts';
+
+/** The largest allowed clock difference between FEs. Their journal (BDB JE) refuses more (max_bdbje_clock_delta_ms). */
+export const MAX_CLOCK_DELTA_MS = 5000;
+
+export const WRONG_CLOCK: HealthCheck<'machine'> = {
+  name: 'wrong-clock',
+  subject: 'machine',
+  code: 'D_CLOCK',
+  expected: 'the clock of the FEs',
+  warns: `when the clock of a machine is more than ${MAX_CLOCK_DELTA_MS / 1000} s away from those of the FEs`,
+  fails: 'if that machine has an FE',
+  why: `FEs refuse each other if their clocks differ by more than ${MAX_CLOCK_DELTA_MS / 1000} s, and times in logs and rows are wrong.`,
+  wayOut: 'Start chrony or another NTP client on all machines, and correct the clock.',
+  costsFrontend: 'start',
+  judge: ({ address, hasFrontend, clockOffset }) => {
+    if (clockOffset === undefined) return null;
+    const says = `The clock of ${address} is ${(clockOffset.ms / 1000).toFixed(1)} s away from that of ${clockOffset.from}.`;
+    return hasFrontend ? failure(says) : warning(says);
+  },
+};
+
+const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
+  name: `unknown-${subject}-setting`,
+  subject,
+  expected: `only keys under ${subject}_conf that StarRocks has`,
+  warns: `of a key under \`${subject}_conf\` that the running ${subject.toUpperCase()} does not list`,
+  why: 'StarRocks ignores such a line without a word.',
+  wayOut: `Correct the name under \`${subject}_conf\`, or delete the line.`,
+  judge: ({ address, unknownKeys }: NodeFacts) =>
+    judgeReading(unknownKeys, `the settings of the ${subject.toUpperCase()} on ${address}`, keys =>
+      keys.length === 0
+        ? null
+        : warning(`The ${subject.toUpperCase()} on ${address} does not know ${abbreviateList(keys, 5)}.`),
+    ),
+});
+
+const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
+  name: 'unreadable-tablets',
+  subject: 'cluster',
+  expected: 'a readable replica of each tablet',
+  fails: "when a tablet of a user's table has no complete replica on a living BE",
+  why: 'Queries that read them fail.',
+  wayOut:
+    'Start the BEs that are down, and mount the disks that are missing. If the data is lost for good, restore these tables from a backup.',
+  judge: ({ unreadableTablets }) =>
+    judgeReading(unreadableTablets, 'the replicas of the unhealthy tablets', tables =>
+      tables.length === 0
+        ? null
+        : failure(
+            `${plural(tables.length, 'tablet has', 'tablets have')} no readable replica, in ${abbreviateList([...new Set(tables)], 5)}.`,
+          ),
+    ),
+};
+
+const REPLICAS_DIFFER: HealthCheck<'cluster'> = {
+  name: 'replicas-differ',
+  subject: 'cluster',
+  expected: 'the same data in all replicas of a tablet',
+  warns: 'when the nightly comparison of StarRocks has found replicas with different data',
+  why: 'Queries may return either data.',
+  wayOut:
+    "`SHOW PROC '/statistic/DbId'` lists these tablets. Find the wrong replica, and set its status to bad with `ADMIN SET REPLICA STATUS`: StarRocks then copies a good one.",
+  judge: ({ inconsistentTablets = 0 }) =>
+    inconsistentTablets === 0
+      ? null
+      : warning(`${plural(inconsistentTablets, 'tablet has', 'tablets have')} replicas with different data.`),
+};
+
+export const CLUSTER_CHECKS: readonly HealthCheck[] = [
+  WRONG_CLOCK,
+  UNREADABLE_TABLETS,
+  REPLICAS_DIFFER,
+  unknownSetting('fe'),
+  unknownSetting('be'),
+];

@@ -1,0 +1,214 @@
+/**
+ * The health checks of FEs. Their metrics are those of StarRocks 3.4 to 4.2 (MetricRepo.java and
+ * PrometheusMetricVisitor.java).
+ */
+import { plural } from '../diagnostics/message-text.ts';
+import {
+  failure,
+  formatCount,
+  formatGigabytes,
+  type HealthCheck,
+  judgeReading,
+  sampleValue,
+  warning,
+} from './health-check.ts';
+
+/**
+ * Bytes that an FE needs free on the disk of its metadata: the default of FREE_DISK in BDB JE. With less, a running FE
+ * stops writing its journal although it still answers, and a starting one exits (MetaHelper.checkMetaDir).
+ */
+const MIN_META_FREE_BYTES = 5 * 2 ** 30;
+const AMPLE_META_FREE_BYTES = 2 * MIN_META_FREE_BYTES;
+
+export const META_DISK: HealthCheck<'fe'> = {
+  name: 'meta-disk',
+  subject: 'fe',
+  code: 'D_META_DISK',
+  expected: 'room for its metadata',
+  warns: `with less than ${formatGigabytes(AMPLE_META_FREE_BYTES)} free on the disk of the metadata`,
+  fails: `below ${formatGigabytes(MIN_META_FREE_BYTES)}`,
+  why: `With less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, an FE neither writes its journal nor starts.`,
+  wayOut: 'Free some space there, or set `folders.fe_meta` to a folder on a larger disk and deploy.',
+  costsFrontend: 'start',
+  judge: ({ address, disks }) =>
+    judgeReading(disks, `the disks of ${address}`, all => {
+      const disk = all.find(({ free }) => free < AMPLE_META_FREE_BYTES);
+      if (disk === undefined) return null;
+      const says = `The disk of ${disk.path} on ${address} has ${formatGigabytes(disk.free)} free.`;
+      return disk.free < MIN_META_FREE_BYTES ? failure(says) : warning(says);
+    }),
+};
+
+/**
+ * Journal entries that a follower may lag behind. A row shows the position of the last heartbeat, up to 5 s ago, and a
+ * busy leader writes some hundred entries per second.
+ */
+const MAX_ENTRIES_BEHIND = 10_000;
+
+const LAGGING: HealthCheck<'fe'> = {
+  name: 'lagging',
+  subject: 'fe',
+  expected: `ReplayedJournalId within ${MAX_ENTRIES_BEHIND} of the leader's`,
+  fails: `when a living FE is more than ${formatCount(MAX_ENTRIES_BEHIND)} journal entries behind the leader`,
+  why: 'It answers with old metadata, and could not lead at once.',
+  wayOut:
+    'Stop no other FE until it has caught up. If it stays behind, look for a slow disk under its metadata and a slow network to the leader.',
+  costsFrontend: 'vote',
+  judge: ({ address, journal }) =>
+    journal?.isAlive === true && journal.entriesBehindLeader > MAX_ENTRIES_BEHIND
+      ? failure(
+          `The FE on ${address} is ${formatCount(journal.entriesBehindLeader)} journal entries behind the leader.`,
+        )
+      : null,
+  alert: ({ of }) => ({
+    name: 'StarRocksFollowerBehind',
+    severity: 'warning',
+    expr: `${of('starrocks_fe_max_journal_id')}
+  < on (cluster) group_left max by (cluster) (${of('starrocks_fe_max_journal_id')} offset 5m)
+or
+(rate(${of('starrocks_fe_edit_log_read')}[10m]) == 0
+  and on (cluster) max by (cluster) (delta(${of('starrocks_fe_max_journal_id')}[10m])) > 0
+  unless on (host) ${of('node_info', { type: 'is_master' })})`,
+    for: '5m',
+    summary: 'The metadata of the FE on {{ $labels.host }} is more than 5 minutes behind the leader.',
+    note: 'The first part finds an FE that does not receive the journal, the second one that does not apply it.',
+  }),
+};
+
+/** The leader writes an image of the metadata after so many journal entries, and then deletes the older journal. */
+const IMAGE_INTERVAL = { edit_log_roll_num: 50_000 };
+
+const JOURNAL_KEPT: HealthCheck<'fe'> = {
+  name: 'journal-kept',
+  subject: 'fe',
+  expected: 'a journal that is deleted after each image',
+  warns: 'when an FE that is down or in maintenance has missed `edit_log_roll_num` journal entries',
+  why: 'The other FEs delete no journal that it lacks, so the disks of their metadata fill.',
+  wayOut: 'Start that FE, or take it out of cluster.yaml and deploy.',
+  settings: IMAGE_INTERVAL,
+  // CheckpointController.deleteOldJournals keeps all that any FE, dead or alive, has not replayed.
+  judge: ({ address, journal, setting }) =>
+    journal?.isAlive === false && journal.entriesBehindLeader >= setting('edit_log_roll_num')
+      ? warning(
+          `The FE on ${address} is away, and has missed ${formatCount(journal.entriesBehindLeader)} journal entries.`,
+        )
+      : null,
+};
+
+const CHECKPOINT: HealthCheck<'fe'> = {
+  name: 'checkpoint',
+  subject: 'fe',
+  expected: 'a recent image of the metadata',
+  warns: 'when the journal has twice `edit_log_roll_num` entries since the last image',
+  why: 'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
+  wayOut:
+    'Look for `checkpoint` in fe.log of each FE. An image needs a second copy of the metadata in the heap: raise `fe_heap` if that is scarce.',
+  settings: IMAGE_INTERVAL,
+  judge: ({ address, entriesSinceImage = 0, setting }) =>
+    entriesSinceImage > 2 * setting('edit_log_roll_num')
+      ? warning(
+          `The leader on ${address} has written ${formatCount(entriesSinceImage)} journal entries since its last image.`,
+        )
+      : null,
+  alert: ({ of, setting }) => ({
+    name: 'StarRocksCheckpointStandsStill',
+    severity: 'warning',
+    expr: `${of('starrocks_fe_meta_log_count')} > ${2 * setting('edit_log_roll_num')}
+  and on (host) ${of('node_info', { type: 'is_master' })}`,
+    for: '30m',
+    summary:
+      'The leader on {{ $labels.host }} has written {{ $value | printf "%.0f" }} journal entries since its last image.',
+  }),
+};
+
+/**
+ * Shares of the heap that old objects take. They include garbage, which a healthy G1 removes below 85 % and without a
+ * full collection.
+ */
+const HEAP_FULL = 0.9;
+const HEAP_FULL_AFTER_COLLECTION = 0.8;
+
+const HEAP: HealthCheck<'fe'> = {
+  name: 'heap',
+  subject: 'fe',
+  expected: 'room in its heap',
+  warns: `when old objects take ${100 * HEAP_FULL} % of the heap, or ${100 * HEAP_FULL_AFTER_COLLECTION} % after a full collection`,
+  why: 'An FE with a full heap pauses for seconds, and then ends.',
+  wayOut: 'Raise `fe_heap` under `resources`, and deploy.',
+  metrics: ['jvm_heap_size_bytes', 'jvm_old_size_bytes', 'jvm_old_gc'],
+  judge: ({ address, metrics }) =>
+    judgeReading(metrics, `the metrics of the FE on ${address}`, samples => {
+      const heap = sampleValue(samples, 'jvm_heap_size_bytes', 'max');
+      const old = sampleValue(samples, 'jvm_old_size_bytes', 'used');
+      const limit = sampleValue(samples, 'jvm_old_gc', 'count') > 0 ? HEAP_FULL_AFTER_COLLECTION : HEAP_FULL;
+      const left = `${Math.round((heap - old) / 2 ** 20)} of ${Math.round(heap / 2 ** 20)} MiB`;
+      return old / heap >= limit ? warning(`The FE on ${address} has ${left} of its heap left.`) : null;
+    }),
+  alert: ({ of }) => ({
+    name: 'StarRocksHeapFull',
+    severity: 'warning',
+    expr: `min_over_time(${of('jvm_heap_size_bytes', { type: 'used' })}[10m])
+  / ignoring (type) ${of('jvm_heap_size_bytes', { type: 'max' })} > ${HEAP_FULL_AFTER_COLLECTION}`,
+    for: '5m',
+    summary:
+      'The heap of the FE on {{ $labels.host }} has stayed {{ $value | humanizePercentage }} full for 10 minutes.',
+    note: 'The lowest value of a while is near to what a collection leaves.',
+  }),
+};
+
+const MANY_CONNECTIONS = 0.8;
+
+const CONNECTIONS: HealthCheck<'fe'> = {
+  name: 'connections',
+  subject: 'fe',
+  expected: 'free connections',
+  warns: `at ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
+  fails: 'when all are taken',
+  why: 'An FE without a free connection refuses every login, also that of root.',
+  wayOut: 'Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy.',
+  metrics: ['starrocks_fe_connection_total'],
+  settings: { qe_max_connection: 4096 },
+  judge: ({ address, metrics, setting }) =>
+    judgeReading(metrics, `the metrics of the FE on ${address}`, samples => {
+      const [open, limit] = [sampleValue(samples, 'starrocks_fe_connection_total'), setting('qe_max_connection')];
+      const says = `The FE on ${address} has ${Math.max(0, limit - open)} of ${limit} connections left.`;
+      if (open >= limit) return failure(says);
+      return open >= MANY_CONNECTIONS * limit ? warning(says) : null;
+    }),
+  alert: ({ of, setting }) => ({
+    name: 'StarRocksConnectionsScarce',
+    severity: 'warning',
+    expr: `${of('starrocks_fe_connection_total')} >= ${MANY_CONNECTIONS} * ${setting('qe_max_connection')}`,
+    for: '2m',
+    summary: `The FE on {{ $labels.host }} has {{ $value }} of ${setting('qe_max_connection')} connections in use.`,
+  }),
+};
+
+/** Less than the 30 days before which ACME clients renew, so that a renewed certificate has time to be deployed. */
+const CERTIFICATE_WARNING_DAYS = 21;
+
+const CERTIFICATE: HealthCheck<'fe'> = {
+  name: 'certificate',
+  subject: 'fe',
+  expected: 'a valid certificate',
+  warns: `${CERTIFICATE_WARNING_DAYS} days before the certificate of an FE with \`ssl_keystore_location\` expires`,
+  fails: 'once it has expired',
+  why: 'Clients that check an expired certificate cannot connect.',
+  wayOut: 'Put a new key store on the machines, then run `npm run repair -- restart --service starrocks-fe`.',
+  judge: ({ address, certificateDaysLeft }) =>
+    judgeReading(certificateDaysLeft, `the certificate of the FE on ${address}`, days => {
+      const [subject, span] = [`The certificate of the FE on ${address}`, plural(Math.trunc(Math.abs(days)), 'day')];
+      if (days < 0) return failure(`${subject} expired ${span} ago.`);
+      return days < CERTIFICATE_WARNING_DAYS ? warning(`${subject} expires in ${span}.`) : null;
+    }),
+};
+
+export const FRONTEND_CHECKS: readonly HealthCheck<'fe'>[] = [
+  META_DISK,
+  JOURNAL_KEPT,
+  CHECKPOINT,
+  LAGGING,
+  HEAP,
+  CONNECTIONS,
+  CERTIFICATE,
+];

@@ -1,0 +1,151 @@
+/** What a health check is, and the facts that it may read. A fact that nobody has tried to read is `undefined`. */
+
+/** A value, or the reason why the attempt to read it failed. */
+export type Reading<T> =
+  | { readonly known: true; readonly value: T }
+  | { readonly known: false; readonly reason: string };
+
+/** One value of a metric, under the name that Prometheus scrapes. */
+export interface MetricSample {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
+}
+
+/** The disk under a folder, in bytes. */
+export interface FolderDisk {
+  readonly path: string;
+  readonly free: number;
+  readonly total: number;
+}
+
+export interface NodeFacts {
+  /** The address of the node's machine. */
+  readonly address: string;
+  /** Returns the value with which the node runs, of a setting that a check names in `settings`. */
+  readonly setting: (name: string) => number;
+  /** The disks of an FE's metadata, or of a BE's data. */
+  readonly disks?: Reading<readonly FolderDisk[]> | undefined;
+  /** The samples of the metrics that checks name in `metrics`. */
+  readonly metrics?: Reading<readonly MetricSample[]> | undefined;
+  /** Keys of `fe_conf` or `be_conf` that the running node does not list among its settings. */
+  readonly unknownKeys?: Reading<readonly string[]> | undefined;
+}
+
+export interface FrontendFacts extends NodeFacts {
+  /** The FE's place in the journal, by the leader's rows. */
+  readonly journal?: { readonly isAlive: boolean; readonly entriesBehindLeader: number } | undefined;
+  /** For the leader: journal entries since its newest image of the metadata. */
+  readonly entriesSinceImage?: number | undefined;
+  /** Negative once the certificate has expired. */
+  readonly certificateDaysLeft?: Reading<number> | undefined;
+}
+
+export interface MachineFacts {
+  readonly address: string;
+  readonly hasFrontend: boolean;
+  /** By how much its clock is ahead of the clock of the FE machine `from`; undefined if the clocks agree. */
+  readonly clockOffset: { readonly ms: number; readonly from: string } | undefined;
+}
+
+export interface ClusterFacts {
+  /** For each tablet without a complete replica on a living BE, its table as `database.table`. */
+  readonly unreadableTablets?: Reading<readonly string[]> | undefined;
+  /** InconsistentTabletNum of SHOW PROC '/statistic'. */
+  readonly inconsistentTablets?: number | undefined;
+}
+
+export interface FactsBySubject {
+  readonly fe: FrontendFacts;
+  readonly be: NodeFacts;
+  readonly machine: MachineFacts;
+  readonly cluster: ClusterFacts;
+}
+
+export type HealthSubject = keyof FactsBySubject;
+
+/** `warn`: there is still time. `fail`: clients suffer now, or will at any moment. `unknown`: a fact is unreadable. */
+export type HealthLevel = 'warn' | 'fail' | 'unknown';
+
+export interface Trouble {
+  readonly level: HealthLevel;
+  /** One sentence that names the place and says how much is left. */
+  readonly says: string;
+}
+
+export const warning = (says: string): Trouble => ({ level: 'warn', says });
+export const failure = (says: string): Trouble => ({ level: 'fail', says });
+
+/** Judges a reading that has succeeded. A failed one is a trouble of its own, and never counts as healthy. */
+export function judgeReading<T>(
+  reading: Reading<T> | undefined,
+  what: string,
+  judge: (value: T) => Trouble | null,
+): Trouble | null {
+  if (reading === undefined) return null;
+  return reading.known
+    ? judge(reading.value)
+    : { level: 'unknown', says: `Could not read ${what}: ${reading.reason}.` };
+}
+
+/** Returns the value of the first sample with this name and `type` label; NaN, which exceeds no limit, without one. */
+export const sampleValue = (samples: readonly MetricSample[], name: string, type?: string): number =>
+  samples.find(one => one.name === name && one.labels['type'] === type)?.value ?? Number.NaN;
+
+export const formatGigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`;
+
+export const formatCount = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+
+/** A rule of Prometheus. */
+export interface AlertRule {
+  readonly name: string;
+  /** `critical` means that somebody must act now, and `warning` that somebody should act today. */
+  readonly severity: 'critical' | 'warning';
+  /** The alert's condition in PromQL. It may have several lines. */
+  readonly expr: string;
+  /** How long `expr` must be true before the alert fires, as a Prometheus duration such as `5m`. */
+  readonly for: string;
+  /** A sentence that says what happened. Prometheus fills in `{{ … }}`. */
+  readonly summary: string;
+  /** A comment above the rule in alerts.yml, possibly of several lines: reasons, and releases that lack the metric. */
+  readonly note?: string;
+}
+
+export interface AlertContext {
+  /** Renders a metric of this cluster with these labels. @param matchers further conditions in PromQL */
+  readonly of: (metric: string, labels?: Readonly<Record<string, string>>, matchers?: readonly string[]) => string;
+  /** Returns the lowest value that cluster.yaml gives a node for one of the check's `settings`. */
+  readonly setting: (name: string) => number;
+}
+
+interface CheckOf<Subject extends HealthSubject> {
+  /** The name in reports, `--json`, `accept_warnings` and the manual. It never changes. */
+  readonly name: string;
+  readonly subject: Subject;
+  /** The code of its diagnosis, if that is not `D_HEALTH`. */
+  readonly code?: `D_${string}`;
+  /** What holds in a healthy cluster, as a phrase behind "expected". */
+  readonly expected: string;
+  /** When it warns and when it fails, in words for the manual. A check without `warns` cannot be accepted. */
+  readonly warns?: string;
+  readonly fails?: string;
+  /** One sentence: why it matters. */
+  readonly why: string;
+  /** One or two sentences: what ends the trouble. */
+  readonly wayOut: string;
+  /** Metrics that it reads of each node. */
+  readonly metrics?: readonly string[];
+  /** Settings that it reads of each node, with the values that StarRocks gives them by default. */
+  readonly settings?: Readonly<Record<string, number>>;
+  /**
+   * An FE that fails this check does not count for the majority. With `start`, it could not start again either. A BE
+   * counts as up as long as it answers, because its replicas still serve queries.
+   */
+  readonly costsFrontend?: 'vote' | 'start';
+  /** Returns null if all is well, or if nobody has read its facts. Absent if only Prometheus can see the trouble. */
+  readonly judge?: (facts: FactsBySubject[Subject]) => Trouble | null;
+  readonly alert?: (context: AlertContext) => AlertRule;
+}
+
+/** One trouble of a running cluster. Commands, gates, alerts and the manual all take it from `HEALTH_CHECKS`. */
+export type HealthCheck<Subject extends HealthSubject = HealthSubject> = { [S in Subject]: CheckOf<S> }[Subject];

@@ -1,0 +1,19 @@
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
+import { ACCEPTABLE_CHECK_NAMES, HEALTH_CHECKS } from '../health/health-checks.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
+
+/** Refuses names under `accept_warnings` that are no health check, or one that only fails. */
+export const checkAcceptedWarnings = ({ accept_warnings = [] }: UnvalidatedCluster): ClusterYamlFinding[] =>
+  accept_warnings.flatMap((entry): ClusterYamlFinding[] => {
+    if (entry === undefined || ACCEPTABLE_CHECK_NAMES.includes(entry.value)) return [];
+    const { at, value } = entry;
+    const check = HEALTH_CHECKS.find(({ name }) => name === value);
+    if (check !== undefined)
+      return [
+        { code: 'E_VALUE', at, message: `\`${value}\` is a failure, which cannot be accepted.`, hint: check.wayOut },
+      ];
+    const near = nearestMatch(value, ACCEPTABLE_CHECK_NAMES, 3);
+    const hint = near === undefined ? `These warn: ${ACCEPTABLE_CHECK_NAMES.join(', ')}.` : `Did you mean \`${near}\`?`;
+    return [{ code: 'E_VALUE', at, message: `No health check has the name \`${value}\`.`, hint }];
+  });

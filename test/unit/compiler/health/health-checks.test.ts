@@ -1,0 +1,170 @@
+import { describe, expect, it } from 'vitest';
+import { compile } from '#compiler/compile.ts';
+import { defaultHealthSetting, HEALTH_CHECKS, judgeHealth } from '#compiler/health/health-checks.ts';
+
+const GIB = 2 ** 30;
+const read = (value: unknown) => ({ known: true, value });
+const disk = (free: number, total = 500) => ({
+  disks: read([{ path: '/data', free: free * GIB, total: total * GIB }]),
+});
+const metrics = (...all: [name: string, value: number, labels?: object][]) => ({
+  metrics: read(all.map(([name, value, labels = {}]) => ({ name, value, labels }))),
+});
+const heap = (oldShare: number, fullCollections: number) =>
+  metrics(
+    ['jvm_heap_size_bytes', 4 * GIB, { type: 'max' }],
+    ['jvm_heap_size_bytes', 3.9 * GIB, { type: 'used' }],
+    ['jvm_old_size_bytes', oldShare * 4 * GIB, { type: 'used' }],
+    ['jvm_old_gc', fullCollections, { type: 'count' }],
+  );
+const connections = (count: number) => metrics(['starrocks_fe_connection_total', count]);
+const versions = (count: number) => metrics(['starrocks_be_max_tablet_rowset_num', count]);
+const diskState = (state: number, size: number) =>
+  metrics(
+    ['starrocks_be_disks_state', state, { path: '/data' }],
+    ['starrocks_be_disks_total_capacity', size, { path: '/data' }],
+  );
+const journal = (isAlive: boolean, entriesBehindLeader: number) => ({ journal: { isAlive, entriesBehindLeader } });
+const set = (name: string, value: number) => ({
+  setting: (one: string) => (one === name ? value : defaultHealthSetting(one)),
+});
+const sixSecondsAhead = { clockOffset: { ms: 6000, from: '10.0.0.2' } };
+
+/** The subject, what is so, its facts, and all that the checks find. */
+const cases: readonly [subject: string, what: string, facts: object, found: string][] = [
+  ['fe', 'of which nothing was read', {}, ''],
+  ['fe', 'with 10 GiB for its metadata', disk(10, 20), ''],
+  ['fe', 'with 9 GiB for its metadata', disk(9), 'warn meta-disk'],
+  ['fe', 'with 4 GiB for its metadata', disk(4), 'fail meta-disk'],
+  ['fe', 'that is 10,000 entries behind', journal(true, 10_000), ''],
+  ['fe', 'that is 500,000 entries behind', journal(true, 500_000), 'fail lagging'],
+  ['fe', 'that has been down for a short while', journal(false, 49_999), ''],
+  ['fe', 'that has missed a whole image', journal(false, 50_000), 'warn journal-kept'],
+  [
+    'fe',
+    'that has missed one of many small images',
+    { ...journal(false, 600), ...set('edit_log_roll_num', 500) },
+    'warn journal-kept',
+  ],
+  ['fe', 'that is writing its next image', { entriesSinceImage: 70_000 }, ''],
+  ['fe', 'that has skipped two images', { entriesSinceImage: 100_001 }, 'warn checkpoint'],
+  ['fe', 'with a busy heap', heap(0.84, 0), ''],
+  ['fe', 'with room after a full collection', heap(0.5, 3), ''],
+  ['fe', 'without room after a full collection', heap(0.84, 3), 'warn heap'],
+  ['fe', 'whose heap is full of old objects', heap(0.91, 0), 'warn heap'],
+  ['fe', 'whose collector has no old generation', metrics(['jvm_heap_size_bytes', GIB, { type: 'max' }]), ''],
+  ['fe', 'with 3,000 connections', connections(3000), ''],
+  ['fe', 'with 3,300 connections', connections(3300), 'warn connections'],
+  ['fe', 'with 50 of 50 connections', { ...connections(50), ...set('qe_max_connection', 50) }, 'fail connections'],
+  ['fe', 'whose certificate lasts a month', { certificateDaysLeft: read(30) }, ''],
+  ['fe', 'whose certificate lasts a week', { certificateDaysLeft: read(7.5) }, 'warn certificate'],
+  ['fe', 'whose certificate has expired', { certificateDaysLeft: read(-30.2) }, 'fail certificate'],
+  ['fe', 'that knows all its keys', { unknownKeys: read([]) }, ''],
+  ['fe', 'that does not know a key', { unknownKeys: read(['enable_ssl']) }, 'warn unknown-fe-setting'],
+  [
+    'fe',
+    'whose metrics cannot be read',
+    { metrics: { known: false, reason: 'no answer' } },
+    'unknown heap, unknown connections',
+  ],
+  ['be', 'whose cache has filled its disk to 90 %', disk(50), ''],
+  ['be', 'with a disk that is 92 % full', disk(40), 'warn disk-filling'],
+  ['be', 'with a disk that is 96 % full', disk(20), 'fail disk-full'],
+  ['be', 'with 200 GiB left on a disk that is 98 % full', disk(200, 10_000), 'warn disk-filling'],
+  [
+    'be',
+    'that takes loads up to 99 %',
+    { ...disk(20), ...set('storage_flood_stage_usage_percent', 99) },
+    'warn disk-filling',
+  ],
+  ['be', 'that has not reported its disks yet', diskState(0, 0), ''],
+  ['be', 'that has given up a disk', diskState(0, GIB), 'fail disk-broken'],
+  ['be', 'with 499 versions of a tablet', versions(499), ''],
+  ['be', 'with 500 versions of a tablet', versions(500), 'warn tablet-versions'],
+  [
+    'be',
+    'with 51 of 50 versions of a tablet',
+    { ...versions(51), ...set('tablet_max_versions', 50) },
+    'fail tablet-versions',
+  ],
+  ['be', 'that does not know a key', { unknownKeys: read(['no_such']) }, 'warn unknown-be-setting'],
+  ['machine', 'with the clock of the FEs', { hasFrontend: true }, ''],
+  ['machine', 'without an FE and with a wrong clock', { hasFrontend: false, ...sixSecondsAhead }, 'warn wrong-clock'],
+  ['machine', 'with an FE and a wrong clock', { hasFrontend: true, ...sixSecondsAhead }, 'fail wrong-clock'],
+  ['cluster', 'whose tablets can all be read', { unreadableTablets: read([]), inconsistentTablets: 0 }, ''],
+  [
+    'cluster',
+    'with unreadable tablets',
+    { unreadableTablets: read(['shop.a', 'shop.a', 'shop.b']) },
+    'fail unreadable-tablets',
+  ],
+  ['cluster', 'with replicas that differ', { inconsistentTablets: 2 }, 'warn replicas-differ'],
+];
+
+const judge = (subject: string, facts: object) =>
+  judgeHealth(subject as never, { address: '10.0.0.1', setting: defaultHealthSetting, ...facts } as never);
+
+describe('the health checks', () => {
+  it.each(cases.map(([subject, what, facts, found]) => [subject, what, found || 'nothing', facts, found] as const))(
+    'find for the %s %s: %s',
+    (subject, _what, _title, facts, found) => {
+      expect(
+        judge(subject, facts)
+          .map(({ level, check }) => `${level} ${check.name}`)
+          .join(', '),
+      ).toBe(found);
+    },
+  );
+
+  it('name the place, and say how much is left', () => {
+    expect(cases.flatMap(([subject, , facts]) => judge(subject, facts).map(({ says }) => says))).toMatchSnapshot();
+  });
+
+  it('have a case for each level that the manual promises, and for no other', () => {
+    const seen = new Set(cases.flatMap(([, , , found]) => (/^(warn|fail) /.test(found) ? found : [])));
+    const promised = HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).flatMap(({ name, warns, fails }) => [
+      ...(warns === undefined ? [] : [`warn ${name}`]),
+      ...(fails === undefined ? [] : [`fail ${name}`]),
+    ]);
+    expect([...seen].sort()).toEqual(promised.sort());
+  });
+
+  it('have names of their own', () => {
+    expect(new Set(HEALTH_CHECKS.map(({ name }) => name)).size).toBe(HEALTH_CHECKS.length);
+  });
+});
+
+describe('cluster.yaml', () => {
+  const compiled = (lines: string) =>
+    compile({
+      file: 'cluster.yaml',
+      text: `cluster: a\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\nhosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]\n${lines}\n`,
+      previous: null,
+    });
+  const alerts = (lines: string) => compiled(lines).files?.get('monitoring/alerts.yml')?.text ?? '';
+
+  it('gives the alerts its own limits', () => {
+    const text = alerts('defaults: { fe_conf: { qe_max_connection: 500 }, be_conf: { tablet_max_versions: 5000 } }');
+    expect(text).toContain('starrocks_fe_connection_total{cluster="a"} >= 0.8 * 500');
+    expect(text).toContain('starrocks_be_max_tablet_rowset_num{cluster="a"} >= 0.5 * 5000');
+  });
+
+  it('removes the alert of a warning that it accepts, and changes no file of a machine', () => {
+    const [plain, accepting] = [compiled('').files, compiled('accept_warnings: [disk-filling]').files];
+    const changed = [...(plain ?? [])].filter(([path, { text }]) => accepting?.get(path)?.text !== text);
+    expect(changed.map(([path]) => path).sort()).toEqual(['cluster.json', 'monitoring/alerts.yml']);
+    expect(alerts('accept_warnings: [disk-filling]')).not.toContain('StarRocksDiskFilling');
+    expect(alerts('accept_warnings: [disk-filling]')).toContain('StarRocksDiskFull');
+  });
+
+  it.each([
+    ['disk-full', 'is a failure, which cannot be accepted'],
+    ['meta_disk', 'Did you mean `meta-disk`?'],
+    ['everything', 'These warn: meta-disk, '],
+  ])('is refused if it accepts %s', (name, said) => {
+    const { diagnostics } = compiled(`accept_warnings: [${name}]`);
+    expect(diagnostics.map(({ code, message, hint }) => `${code} ${message} ${hint}`)).toEqual([
+      expect.stringContaining(said),
+    ]);
+  });
+});

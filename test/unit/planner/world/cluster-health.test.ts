@@ -1,0 +1,107 @@
+import { describe, expect, it } from 'vitest';
+import { healthDeviations } from '#deploy/planner/verify/health-deviations.ts';
+import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { type FeNode, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '#deploy/planner/world/health/cluster-health.ts';
+import { tablesOfUnreadableTablets } from '#deploy/planner/world/health/vitals.ts';
+import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { emptyMachine } from '../plan/worlds.ts';
+import { beRow, desired, feRow, host, one, rows, three, two, withFe, world } from '../verify/cluster.ts';
+
+const GIB = 2 ** 30;
+const META = { use: 'meta', host: '/meta', container: '/opt/starrocks/fe/meta' } as const;
+const cluster = desired([host(one), withFe(two, { folders: [META] }), host(three)]);
+const key = `${two}/starrocks-fe`;
+
+const diskOf = (path: string, free: number) => ({ path, free: free * GIB, total: 100 * GIB, access: 'writable' });
+const withMachine = (changes: object): World =>
+  world(rows(), { hosts: { [two]: knownValue({ ...emptyMachine(), ...changes }) } });
+const withFree = (free: number): World => withMachine({ disks: [diskOf('/meta', free)] });
+
+const found = (seen: World, wanted = cluster) =>
+  healthDeviations(readOnlyView(wanted, seen)).map(({ kind, severity, node }) => [kind, severity, node]);
+
+function standing(seen: World) {
+  const v = readOnlyView(cluster, seen);
+  const node = v.frontends[1] as FeNode;
+  return [whyNodeDoesNotCount(v, node)?.check.name, whyNodeCouldNotStart(v, node)?.check.name];
+}
+
+describe('the health of a cluster', () => {
+  it('has a warning while there is time, and an error after that', () => {
+    expect(found(withFree(50))).toEqual([]);
+    expect(found(withFree(8))).toEqual([['meta-disk', 'warning', key]]);
+    expect(found(withFree(4))).toEqual([['meta-disk', 'error', key]]);
+  });
+
+  it('loses an accepted warning, and keeps the failure of the same check', () => {
+    const accepting = { ...cluster, accept_warnings: ['meta-disk'] };
+    expect(found(withFree(8), accepting)).toEqual([]);
+    expect(found(withFree(4), accepting)).toEqual([['meta-disk', 'error', key]]);
+  });
+
+  it('is also judged while no FE leads', () => {
+    const leaderless = { ...withFree(4), cluster: unknownWithReason('no FE answers') };
+    expect(verifyCluster(cluster, null, leaderless, new Set()).map(({ kind }) => kind)).toContain('meta-disk');
+  });
+
+  it('names an unreadable fact once, however many checks need it', () => {
+    const seen = world(rows(), { vitals: { [key]: { metrics: unknownWithReason('no answer within 10 s') } } });
+    expect(found(seen)).toEqual([['health-unread', 'warning', key]]);
+  });
+
+  it('has a checkpoint that stands still if the newest image of the leader is old', () => {
+    const frontends = [one, two, three].map(address =>
+      feRow(address, { role: address === one ? 'LEADER' : 'FOLLOWER', replayed_journal_id: 900_000 }),
+    );
+    const withImage = (image: number) => {
+      const machine = emptyMachine();
+      return world(rows({ frontends }), { hosts: { [one]: knownValue({ ...machine, fe: { ...machine.fe, image } }) } });
+    };
+    expect(found(withImage(850_000))).toEqual([]);
+    expect(found(withImage(50_000))).toEqual([['checkpoint', 'warning', `${one}/starrocks-fe`]]);
+  });
+});
+
+describe('an FE', () => {
+  it('counts and can start in spite of a warning', () => {
+    expect(standing(withFree(8))).toEqual([undefined, undefined]);
+  });
+
+  it('neither counts nor could start without room', () => {
+    expect(standing(withFree(4))).toEqual(['meta-disk', 'meta-disk']);
+  });
+
+  it('does not count while it is far behind, but could start', () => {
+    const frontends = [feRow(one, { role: 'LEADER', replayed_journal_id: 20_000 }), feRow(two), feRow(three)];
+    expect(standing(world(rows({ frontends })))).toEqual(['lagging', undefined]);
+  });
+
+  it('does not count on its full disk, but could start on the larger one that cluster.yaml names', () => {
+    const moving = withMachine({
+      disks: [diskOf('/meta', 50)],
+      former_disks: [diskOf('/old', 4)],
+      containers: [{ service: 'starrocks-fe', state: 'running', mounts: { [META.container]: '/old' } }],
+    });
+    expect(standing(moving)).toEqual(['meta-disk', undefined]);
+  });
+});
+
+it("a user's tablet is unreadable if no living BE has it whole", () => {
+  const backends = [beRow(one), beRow(two), beRow(three, { alive: false })];
+  const tablet = (table: string, whole_on: string[], is_own = false) => ({
+    table,
+    whole_on,
+    is_own,
+    wanted: 3,
+    versions_behind: 0,
+  });
+  expect(
+    tablesOfUnreadableTablets(rows({ backends }), [
+      tablet('shop.one_left', ['10001', '10003']),
+      tablet('shop.on_a_dead_be', ['10003']),
+      tablet('shop.bad', []),
+      tablet('_statistics_.own', [], true),
+    ]),
+  ).toEqual(['shop.on_a_dead_be', 'shop.bad']);
+});
