@@ -117,6 +117,19 @@ describe('converge', () => {
     expect(starts).toEqual(['starrocks-fe', 'starrocks-be']);
   });
 
+  it('stops the second of two followers only when the leader has stopped, however long that takes', async () => {
+    const two = (fe_conf: string) => cluster([{}, { fe_conf }], { allow_outage: true, default_replication_num: 1 });
+    const fleet = new ModelFleet(two('x'), meets(two('x'), deployed(two(''))));
+    const { run } = fleet;
+    fleet.run = async operation => {
+      if (operation.kind === 'stop') await new Promise(resolve => setImmediate(resolve));
+      await run(operation);
+    };
+    fleet.before = ({ kind }) => (kind === 'restart' ? 'fail' : 'do');
+    await go(two('x'), fleet);
+    expect(fleet.done.map(({ kind }) => kind)).toEqual(['stage', 'stop', 'activate', 'restart']);
+  });
+
   it('converges when run again after any operation has failed, before or in the middle of it', async () => {
     const total = await operationsOf();
     for (let at = 0; at < total; at += 1) {

@@ -75,7 +75,12 @@ describe('a reboot of machines', () => {
   it('refuses an outage that cluster.yaml does not allow', () => {
     const two = (allow_outage: boolean) => cluster([{}, {}], { default_replication_num: 2, allow_outage });
     expect(told(two(false), deployed(two(false)), only(2))).toEqual(['E_OUTAGE']);
-    expect(told(two(true), deployed(two(true)), only(2))).toEqual(whole(2));
+    expect(told(two(true), deployed(two(true)), only(2))).toEqual([
+      'stop the leader on 10.0.0.1 first',
+      'reboot 10.0.0.2',
+      'start starrocks-fe on 10.0.0.1 again',
+      ...whole(2).slice(1),
+    ]);
   });
 
   it('refuses a machine in maintenance, and one where the user may not reboot', () => {

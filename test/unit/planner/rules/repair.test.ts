@@ -181,11 +181,11 @@ describe('drop', () => {
 });
 
 describe('stop', () => {
-  it('stops a whole cluster: BEs, the other FEs, the leader', () => {
+  it('stops a whole cluster: BEs, the FEs that the leader can spare, the leader, and its last follower', () => {
     expect(story(desired, withNewLeader(deployed(desired), '10.0.0.3'), request('stop'))).toEqual([
       ['stop starrocks-be on 10.0.0.1', 'stop starrocks-be on 10.0.0.2', 'stop starrocks-be on 10.0.0.3'],
-      ['stop starrocks-fe on 10.0.0.1', 'stop starrocks-fe on 10.0.0.2'],
-      ['stop starrocks-fe on 10.0.0.3'],
+      ['stop starrocks-fe on 10.0.0.2'],
+      ['stop starrocks-fe on 10.0.0.3', 'stop starrocks-fe on 10.0.0.1'],
     ]);
   });
 

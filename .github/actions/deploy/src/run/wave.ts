@@ -41,7 +41,8 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
   const latest = new Map<string | null, Promise<StepRecord>>();
   const ran = await Promise.all(
     steps.map(step => {
-      const record = Promise.resolve(latest.get(step.host)).then(() => recorded(step));
+      const earlier = step.afterEarlier ? [...latest.values()] : [latest.get(step.host)];
+      const record = Promise.all(earlier).then(() => recorded(step));
       latest.set(step.host, record);
       return record;
     }),

@@ -107,6 +107,8 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
     'copy',
     'rename',
     'readmit',
+    'halt',
+    'wake',
   ] as const),
 ]);
 

@@ -41,6 +41,8 @@ const SECONDS: Readonly<Record<StepAction, number>> = {
   // The leader checks once a minute whether it has to write an image.
   image: 35,
   stop: 3,
+  halt: 3,
+  wake: 16,
   adopt: 1,
   drop: 1,
   drain: 1,
@@ -104,13 +106,15 @@ export function planTimeline(waves: readonly Pick<ParallelStepWave, 'steps' | 'l
   return waves
     .filter(wave => !wave.later)
     .flatMap(({ steps }) => {
-      const bars = steps
-        .filter(step => SECONDS[step.action] > 0)
-        .map((step): TimelineBar => {
-          const { host, service, action } = step;
-          return { host, service, action, from, to: from + expectedSeconds(step) };
-        });
+      const bars: TimelineBar[] = [];
+      for (const step of steps.filter(({ action }) => SECONDS[action] > 0)) {
+        const { host, service, action, afterEarlier } = step;
+        const begin = afterEarlier ? Math.max(from, ...bars.map(bar => bar.to)) : from;
+        bars.push({ host, service, action, from: begin, to: begin + expectedSeconds(step) });
+      }
       from = Math.max(from, ...bars.map(bar => bar.to));
-      return bars.map(bar => (bar.to < from ? { ...bar, beside: true } : bar));
+      return bars.map(bar =>
+        bars.some(other => other.from === bar.from && other.to > bar.to) ? { ...bar, beside: true } : bar,
+      );
     });
 }

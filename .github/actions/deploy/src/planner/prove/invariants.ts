@@ -36,9 +36,14 @@ export function invariantViolations(
   truth: SimulatedClusterState,
   steps: readonly Step[],
 ): string[] {
-  const taken = desired.allow_outage ? steps.filter(step => step.outage === null) : steps;
+  const isAllowed = desired.allow_outage && steps.some(({ outage }) => outage !== null);
+  // The stop of the leader for an outage is part of that outage.
+  const taken = isAllowed
+    ? steps.filter(({ outage, action }) => outage === null && !['halt', 'wake'].includes(action))
+    : steps;
+  const lost = quorumLost(desired, truth, taken);
   return [
-    ...quorumLost(desired, truth, taken),
+    ...(lost.length > 0 ? lost : leaderLosesMajority(truth, steps)),
     ...quorumLostWithoutRows(desired, truth, taken),
     ...replicasLost(desired, truth, taken),
     ...computeLost(desired, truth, taken),
@@ -136,6 +141,36 @@ function quorumLostWithoutRows(desired: ClusterJson, truth: SimulatedClusterStat
   const [left, needed] = [up.filter(({ key }) => !stops.has(key)).length, majority(voters.length)];
   if (left === up.length || left >= needed) return [];
   return [`the majority of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
+}
+
+/**
+ * Reports a leader that may still run when these steps stop its majority, even in an outage that is allowed. It can
+ * then publish a write that never reaches the journal, and the next leader loses an acknowledged one in its place.
+ */
+export function leaderLosesMajority(truth: SimulatedClusterState, steps: readonly Step[]): string[] {
+  const { cluster } = truth.world;
+  if (!cluster.known) return [];
+  const { frontends, leader } = cluster.value;
+  const dropped = droppedFirst(operationsOf(steps));
+  const voters = frontends.filter(row => votes(row) && !dropped.has(row.host));
+  const newest = newestHeartbeat(frontends);
+  const up = voters.filter(row => row.join && works(truth, nodeKey(row.host, 'starrocks-fe'), row, newest));
+  if (up.every(row => row.host !== leader) || up.length < majority(voters.length)) return [];
+  const stopsOf = (step: Step, host: string | null): Operation[] =>
+    step.operations.filter(operation => {
+      const stopped = serviceStoppedBy(operation);
+      if (operation.kind === 'runCommand') return operation.host === host;
+      return stopped?.service === 'starrocks-fe' && stopped.host === host;
+    });
+  const isLeaderDown = (step: Step, at: number): boolean =>
+    step.afterEarlier === true &&
+    steps
+      .slice(0, at)
+      .flatMap(one => stopsOf(one, leader))
+      .at(-1)?.kind === 'stop';
+  const beside = steps.filter((step, at) => !isLeaderDown(step, at));
+  const left = up.filter(({ host }) => host === leader || beside.every(step => stopsOf(step, host).length === 0));
+  return left.length < majority(voters.length) ? ['the leader loses its majority while it runs'] : [];
 }
 
 /**

@@ -24,7 +24,7 @@ import {
   recoverMachines,
   type SimulatedClusterState,
 } from './fault.ts';
-import { invariantViolations } from './invariants.ts';
+import { invariantViolations, leaderLosesMajority } from './invariants.ts';
 import { stateKey } from './state-key.ts';
 import { nodeLeftBlacklisted } from './step-invariants.ts';
 
@@ -48,11 +48,14 @@ export function provePlan(
   request: RunRequest,
   { waves }: Pick<Plan, 'waves'>,
 ): PlanSafetyProof {
-  if (!PROVED_INTENTS.has(request.intent)) return { extent: null, problem: null };
+  if (!PROVED_INTENTS.has(request.intent)) {
+    // Even a command that ends the service must lose no write.
+    return { extent: null, problem: checkWithoutFaults(waves, leaderLosesMajority) };
+  }
   const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
   if (nodes > MOST_NODES) {
     const extent = `no step can cost data; ${nodes} nodes are too many to try each failure between the steps`;
-    return { extent, problem: checkWithoutFaults(desired, waves) };
+    return { extent, problem: checkWithoutFaults(waves, (truth, steps) => invariantViolations(desired, truth, steps)) };
   }
   const { states, exhaustive, story } = exploreStates(desired, world, request, {
     faults: 1,
@@ -64,9 +67,12 @@ export function provePlan(
 }
 
 /** Checks only the plan itself, without faults. */
-function checkWithoutFaults(desired: ClusterJson, waves: Plan['waves']): Problem | null {
+function checkWithoutFaults(
+  waves: Plan['waves'],
+  violations: (truth: SimulatedClusterState, steps: readonly Step[]) => readonly string[],
+): Problem | null {
   for (const { title, steps, meets } of waves) {
-    const [wrong] = invariantViolations(desired, { world: meets, away: {} }, steps);
+    const [wrong] = violations({ world: meets, away: {} }, steps);
     if (wrong !== undefined) return unsafePlan([title, wrong]);
   }
   return null;

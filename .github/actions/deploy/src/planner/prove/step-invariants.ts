@@ -221,13 +221,15 @@ export function upgradeOrderViolations(
   steps: readonly Step[],
 ): string[] {
   const left = otherReleaseContainers(desired, truth);
-  const activated = steps.flatMap(step =>
+  const activated = steps.flatMap((step, nth) =>
     step.operations.flatMap((operation, at) => {
       if (operation.kind !== 'activate') return [];
       const old = left.find(one => isOf(one, operation));
       if (old === undefined) return [];
       const before = step.operations.slice(0, at);
-      const wrong = wrongChange(desired, truth, operation, before, old.release, left);
+      const ended = step.afterEarlier ? steps.slice(0, nth).flatMap(one => one.operations) : [];
+      const still = left.filter(one => !ended.some(done => done.kind === 'activate' && isOf(one, done)));
+      const wrong = wrongChange(desired, truth, operation, before, old.release, still);
       return wrong.map(what => `${stepTitle(step)}: ${what}`);
     }),
   );

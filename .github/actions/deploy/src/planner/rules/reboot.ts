@@ -20,6 +20,7 @@ import { maxBackendsDown, type SafetyGate, votingFrontendRows, whyAnyGateFails }
 import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { blacklistOperations } from './blacklist.ts';
+import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
 import { dataMissingProblem } from './lost-disks.ts';
 import { describeOutageIfFollowerStops, describeUnavailableData, OUTAGE_HINT } from './outage.ts';
 import { startContainerStep } from './repair.ts';
@@ -207,10 +208,16 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
   if (first !== undefined && reason !== null) {
     return waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped for the reboot');
   }
+  const leader = frontend === undefined ? null : leaderThatNeeds(v, frontend);
+  const held = leader === null ? null : postponeIfLeaderCannotStop(leader);
+  if (held !== null) return held;
+  const outage = outages.length > 0 ? outages.join(' and of ') : null;
   const { before = '' } = v.request;
   if (before !== '' && v.memory.rebooting?.includes(address) !== true) {
     const operation = { kind: 'runCommand', host: address, command: before } as const;
-    return runStepsDecisionOrNull('run your command', [machineStep(address, 'command', before, [operation], gates)]);
+    // The command may restart Docker, and with it the nodes.
+    const step = machineStep(address, 'command', before, [operation], gates, outage);
+    return runStepsDecisionOrNull('run your command', leader === null ? [step] : withLeaderStopped(leader, step));
   }
   const running = backends.filter(isRunningOrRestarting);
   const stopFrontend =
@@ -218,9 +225,10 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
       ? withGracefulExit(v, frontend, [stopOperation(frontend)])
       : [];
   const stopBackends = running.map(stopOperation);
+  // Wait for programs that block a reboot first. Otherwise systemd would refuse it after the nodes have stopped.
+  const awaitInhibitors = { kind: 'awaitInhibitors', host: address } as const;
   const operations: Step['operations'] = [
-    // Wait for programs that block a reboot first. Otherwise systemd would refuse it after the nodes have stopped.
-    { kind: 'awaitInhibitors', host: address },
+    awaitInhibitors,
     // Normally the FE stops first, because its last queries need the BEs. In an outage the BEs stop first, because a
     // stopping BE waits for a heartbeat, which needs a leader.
     ...(outages.length > 0
@@ -232,10 +240,11 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
       services: nodes.filter(isRunningOrRestarting).map(node => node.service.name),
     },
   ];
-  const outage = outages.length > 0 ? outages.join(' and of ') : null;
-  return runStepsDecisionOrNull('reboot a machine', [
-    machineStep(address, 'reboot', 'requested for this run', operations, gates, outage),
-  ]);
+  const step = machineStep(address, 'reboot', 'requested for this run', operations, gates, outage);
+  return runStepsDecisionOrNull(
+    'reboot a machine',
+    leader === null ? [step] : withLeaderStopped(leader, step, { first: [awaitInhibitors, ...stopBackends] }),
+  );
 }
 
 /**

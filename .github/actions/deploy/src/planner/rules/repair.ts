@@ -8,16 +8,24 @@ import {
   isComputeNode,
   isContainerRunning,
   isNodeDown,
+  isNodeUp,
   isSelectedAndReachable,
   requestIncludesHost,
   requestIncludesService,
 } from '../world/cluster-view.ts';
-import { type SafetyGate, votesNeededToDropFollower, votingFrontendRows, whyGateFails } from '../world/gates.ts';
+import {
+  majority,
+  type SafetyGate,
+  votesNeededToDropFollower,
+  votingFrontendRows,
+  whyGateFails,
+} from '../world/gates.ts';
 import { memberEndpoint } from '../world/member-rows.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { machineAddressOfMember, membersRegisteredByHostName } from '../world/unmatched-members.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';
+import { inOrder, postponeIfLeaderCannotStop, runningLeader } from './leader-first.ts';
 import { stopFrontendIfQuorumHolds } from './leave.ts';
 import { describeOutageOfRestart } from './outage.ts';
 import {
@@ -78,7 +86,7 @@ export const startExistingFeContainers = (v: ClusterView): PlannerDecision | nul
 export const startExistingBeContainers = (v: ClusterView): PlannerDecision | null =>
   runStepsDecisionOrNull('start BEs', v.backends.filter(asleep).map(startContainerStep));
 
-/** Stops the chosen nodes: BEs first, then observers and followers, and the leader last. */
+/** Stops the chosen nodes: BEs first, then observers and followers, and the leader as late as it has a majority. */
 export function stopSelectedNodes(v: ClusterView): PlannerDecision | null {
   const whole = v.request.hosts === null && v.request.service === null;
   const awake = (node: ClusterNode) => isSelectedAndReachable(node) && isContainerRunning(node);
@@ -98,9 +106,28 @@ function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonl
       title,
       nodes.map(node => stopStep(node, reason)),
     );
-  const leader = v.rows?.leader ?? null;
-  const others = frontends.filter(node => node.host.address !== leader);
-  return stop('stop the BEs', backends) ?? stop('stop the other FEs', others) ?? stop('stop the leader', frontends);
+  const leader = runningLeader(v);
+  if (leader === null) return stop('stop the BEs', backends) ?? stop('stop the FEs', frontends);
+  const needed = followersThatLeaderNeeds(v, leader, frontends);
+  const spare = frontends.filter(node => node !== leader && !needed.includes(node));
+  const last = [...frontends.filter(node => node === leader), ...needed].map(node => stopStep(node, reason));
+  return (
+    (needed.length > 0 ? postponeIfLeaderCannotStop(leader) : null) ??
+    stop('stop the BEs', backends) ??
+    stop('stop the FEs that the leader can spare', spare) ??
+    runStepsDecisionOrNull('stop the leader, and then its majority', inOrder(last))
+  );
+}
+
+/** Returns as many of these FEs as keep the leader's majority. Without the leader, they are too few to elect another. */
+function followersThatLeaderNeeds(v: ClusterView, leader: FeNode, frontends: readonly FeNode[]): FeNode[] {
+  const voters = votingFrontendRows(v);
+  const followers = frontends.filter(node => node !== leader && voters.some(row => row === node.row));
+  const up = followers.filter(node => isNodeUp(node, v.memory));
+  const staying = voters.filter(row => row.alive && row !== leader.row && frontends.every(node => node.row !== row));
+  const missing = Math.max(0, majority(voters.length) - 1 - staying.length);
+  // A follower that is not known to be up may still vote.
+  return up.length >= missing ? up.slice(0, missing) : followers;
 }
 
 /** Stops one BE at a time, because it stays down until somebody starts it. */

@@ -18,6 +18,7 @@ import { majority, maxBackendsDown, maxComputeNodesDown, type SafetyGate, whyGat
 import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { prependBlacklistOperations } from './blacklist.ts';
+import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
 import { awaitBackendsDrained, awaitDrains, drainBackends, removeBackends } from './leave.ts';
 import { describeOutageOfRestart, nodesWhoseRestartCausesOutage, postponeRestartsCausingOutage } from './outage.ts';
 import {
@@ -237,7 +238,9 @@ function rollFrontends(v: ClusterView, differ: readonly FeNode[], roll: RestartS
   const rules = candidates.map(
     (node): Rule =>
       () =>
-        rollFrontend(v, node, roll),
+        describeOutageOfRestart(v, node) === null
+          ? rollFrontend(v, node, roll)
+          : restartNeededFollower(v, node, free, roll),
   );
   return firstDecisionOfRules([...rules, postponeRestartsCausingOutage(differ)], v);
 }
@@ -246,7 +249,6 @@ function rollFrontend(v: ClusterView, node: FeNode, roll: RestartStrategy): Plan
   const last = node.host.address === v.rows?.leader;
   const quorum: SafetyGate = { kind: 'quorum-without', node: node.key };
   const gates: SafetyGate[] = last ? [quorum] : [quorum, { kind: 'leader-elsewhere', address: node.host.address }];
-  if (describeOutageOfRestart(v, node) !== null) return restartWithOutage(v, [node], roll);
   const reason = whyGateFails(quorum, v);
   if (reason === null) {
     const step = restartStep(node, roll, gates, null);
@@ -254,6 +256,26 @@ function rollFrontend(v: ClusterView, node: FeNode, roll: RestartStrategy): Plan
     return runStepsDecisionOrNull(last ? 'restart the leader' : 'restart an FE', [{ ...step, operations }]);
   }
   return waitOrPostpone(v, node, reason, v.desired.timeouts.fe_ready);
+}
+
+/**
+ * Restarts a follower without which no majority remains, while the leader is stopped. If only the leader is due
+ * besides, it comes back with its new definition, so that there is one outage, and no FE follows a newer leader.
+ */
+function restartNeededFollower(
+  v: ClusterView,
+  node: FeNode,
+  due: readonly FeNode[],
+  roll: RestartStrategy,
+): PlannerDecision | null {
+  const alone = restartWithOutage(v, [node], roll);
+  const leader = leaderThatNeeds(v, node);
+  const [step] = alone?.kind === 'wave' ? alone.steps : [];
+  if (step === undefined || leader === null) return alone;
+  const elsewhere: SafetyGate = { kind: 'leader-elsewhere', address: node.host.address };
+  const last = due.length === 2 && due.includes(leader) ? restartStep(leader, roll, [], step.outage) : undefined;
+  const steps = withLeaderStopped(leader, { ...step, gates: [...step.gates, elsewhere] }, { last });
+  return postponeIfLeaderCannotStop(leader) ?? runStepsDecisionOrNull('restart with an outage', steps);
 }
 
 /**

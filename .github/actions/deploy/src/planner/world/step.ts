@@ -14,6 +14,8 @@ const TITLES = {
   start: 'start SERVICE on HOST',
   adopt: 'adopt SERVICE on HOST',
   stop: 'stop SERVICE on HOST',
+  halt: 'stop the leader on HOST first',
+  wake: 'start SERVICE on HOST again',
   drop: 'drop SERVICE on HOST',
   drain: 'drain SERVICE on HOST',
   forget: 'give up the lost data of SERVICE on HOST',
@@ -60,6 +62,8 @@ export interface Step {
   readonly gates: readonly SafetyGate[];
   /** Names what is unavailable during the step, or null. A step with an outage runs only with `allow_outage: true`. */
   readonly outage: string | null;
+  /** The step begins only when the earlier steps of its wave have ended. */
+  readonly afterEarlier?: true;
 }
 
 /** A change that a deploy leaves for a later run, with the reason. */

@@ -1,0 +1,57 @@
+import { allFrontends, type ClusterView, type FeNode, isNodeDown } from '../world/cluster-view.ts';
+import { majority, votingFrontendRows } from '../world/gates.ts';
+import type { Operation } from '../world/operation.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import { nodeProblem, nodeStep, postponeChanges, restartOperation, stopOperation } from './rule.ts';
+
+/*
+ * A leader tells the BEs to publish a write before its journal has the commit (DatabaseTransactionMgr and
+ * PublishVersionDaemon). Without a majority, that commit never gets there. The next leader gives the same version to
+ * another write and acknowledges it, and the BEs drop that one (seen on a real cluster). No setting changes this. So no
+ * step takes the majority from a leader that runs: the leader stops first.
+ */
+
+/** Returns the leader if it runs; null if there is none, or if cluster.yaml and its history do not name it. */
+export const runningLeader = (v: ClusterView): FeNode | null =>
+  allFrontends(v).find(node => node.host.address === v.rows?.leader && !isNodeDown(node)) ?? null;
+
+/** Returns the leader if it has no majority without this FE, however healthy the others are; otherwise null. */
+export function leaderThatNeeds(v: ClusterView, node: FeNode): FeNode | null {
+  const voters = votingFrontendRows(v);
+  const isNeeded = voters.some(row => row === node.row) && voters.length - 1 < majority(voters.length);
+  const leader = runningLeader(v);
+  return isNeeded && !isNodeDown(node) && leader !== node ? leader : null;
+}
+
+/** Postpones what would take the majority from this leader if the run cannot stop it; otherwise returns null. */
+export const postponeIfLeaderCannotStop = (leader: FeNode): PlannerDecision | null =>
+  leader.container !== null
+    ? null
+    : postponeChanges([
+        nodeProblem(
+          leader,
+          'E_GATE',
+          `The leader on ${leader.host.address} would lose its majority, which can cost an acknowledged write, and this run cannot stop it first.`,
+          'Make its machine reachable, end its maintenance or adopt its container, then run this again. Or stop that FE by hand.',
+        ),
+      ]);
+
+export const inOrder = (steps: readonly Step[]): Step[] =>
+  steps.map((step, at) => (at === 0 ? step : { ...step, afterEarlier: true }));
+
+/**
+ * Returns the steps that keep the leader down during `step`. The leader need not be among the chosen nodes: without a
+ * majority it would exit anyway.
+ * @param how.first operations that still need the leader
+ * @param how.last the step that starts the leader, if that is not its container as it was
+ */
+export function withLeaderStopped(
+  leader: FeNode,
+  step: Step,
+  { first = [], last }: { readonly first?: readonly Operation[]; readonly last?: Step | undefined } = {},
+): Step[] {
+  const reason = `without ${step.host} it has no majority, and could lose a write`;
+  const halt = nodeStep(leader, 'halt', reason, [...first, stopOperation(leader)]);
+  const wake = nodeStep(leader, 'wake', 'this run has stopped it', [restartOperation(leader)]);
+  return inOrder([halt, step, last ?? wake]);
+}

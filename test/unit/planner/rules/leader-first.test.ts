@@ -1,0 +1,110 @@
+import { describe, expect, it } from 'vitest';
+import { approvalForPlan, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { provePlan } from '#deploy/planner/prove/prove.ts';
+import { withNewLeader } from '#deploy/planner/world/build-world.ts';
+import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import { stepTitle } from '#deploy/planner/world/step.ts';
+import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { cluster, deployed, everything, type HostSketch, meets, plannedSteps, story } from '../plan/worlds.ts';
+
+const two = (leader: HostSketch = {}, follower: HostSketch = {}, policy = {}) =>
+  cluster([{ ...leader, be: 0 }, { ...follower, be: 0 }, { fe: null }], { allow_outage: true, ...policy });
+const running = deployed(two());
+
+/** The first wave that stops an FE. A step behind `then` waits for those before it. */
+function outageOf(desired: ReturnType<typeof two>, world: World, request: RunRequest = everything): string[] {
+  const plan = makePlan(desired, world, request);
+  expect([plan.problems, provePlan(desired, world, request, plan).problem]).toEqual([[], null]);
+  const wave = plan.waves.find(({ steps }) => steps.some(({ action }) => action === 'halt'));
+  return wave?.steps.map(step => `${step.afterEarlier ? 'then ' : ''}${stepTitle(step)}`) ?? [];
+}
+
+describe('the leader of two followers', () => {
+  const changed = two({}, { fe_conf: 'x' });
+
+  it('is down while the other follower restarts', () => {
+    expect(outageOf(changed, meets(changed, running))).toEqual([
+      'stop the leader on 10.0.0.1 first',
+      'then restart starrocks-fe on 10.0.0.2',
+      'then start starrocks-fe on 10.0.0.1 again',
+    ]);
+  });
+
+  it('takes a new release in the same outage, after the follower', () => {
+    const newer = two({}, {}, { version: '3.3.19' });
+    expect(outageOf(newer, meets(newer, running))).toEqual([
+      'stop the leader on 10.0.0.1 first',
+      'then upgrade starrocks-fe on 10.0.0.2',
+      'then upgrade starrocks-fe on 10.0.0.1',
+    ]);
+  });
+
+  it.each([
+    ['restart', 'restart starrocks-fe on 10.0.0.2'],
+    ['reboot', 'reboot 10.0.0.2'],
+  ] as const)('is down during a %s of the other follower alone', (intent, title) => {
+    expect(outageOf(two(), running, { ...everything, intent, hosts: new Set(['10.0.0.2']) })).toEqual([
+      'stop the leader on 10.0.0.1 first',
+      `then ${title}`,
+      'then start starrocks-fe on 10.0.0.1 again',
+    ]);
+  });
+
+  it('is down during the command before a reboot, which may restart Docker', () => {
+    const request = { ...everything, intent: 'reboot', before: 'apt-get -y upgrade' } as const;
+    expect(outageOf(two(), running, { ...request, hosts: new Set(['10.0.0.2']) })).toContain(
+      'then run your command on 10.0.0.2',
+    );
+  });
+
+  it('needs no new approval if it has changed since the plan', () => {
+    const both = two({ fe_conf: 'x' }, { fe_conf: 'x' });
+    const approval = approvalForPlan(both, makePlan(both, meets(both, running), everything));
+    const steps = plannedSteps(both, withNewLeader(meets(both, running), '10.0.0.2'));
+    expect(unapprovedSteps(approval, both, steps)).toEqual([]);
+  });
+
+  it('keeps its follower if the run cannot stop it', () => {
+    const world = meets(changed, running);
+    const away = { ...world, hosts: { ...world.hosts, '10.0.0.1': unknownWithReason('it does not answer') } };
+    expect(story(changed, away)).toEqual([['prepare 10.0.0.2'], ['later: E_GATE 10.0.0.1']]);
+  });
+
+  it('is missed by the proof if it runs on, stops at the same time, or is back too early', () => {
+    const world = meets(changed, running);
+    const steps = plannedSteps(changed, world).filter(({ service }) => service === 'starrocks-fe');
+    const [halt, restart, wake] = steps;
+    if (halt === undefined || restart === undefined || wake === undefined) throw new Error('three steps are needed');
+    const { afterEarlier: _, ...together } = restart;
+    const wrong = [[restart], [halt, together, wake], [halt, wake, restart]];
+    expect(wrong.map(one => invariantViolations(changed, { world, away: {} }, one))).toEqual(
+      wrong.map(() => ['the leader loses its majority while it runs']),
+    );
+  });
+});
+
+describe('the leader of a cluster that stops', () => {
+  const stop: RunRequest = { ...everything, intent: 'stop' };
+  const five = cluster([{}, { be: 0 }, { be: 0 }, { be: 0 }, { be: 0 }, { be: 0, fe: 'observer' }]);
+  const stops = (...hosts: number[]) => hosts.map(host => `stop starrocks-fe on 10.0.0.${host}`);
+
+  it('keeps its majority to the end, and leaves too few followers to elect another', () => {
+    const plan = makePlan(five, deployed(five), stop);
+    expect(story(five, deployed(five), stop).slice(1)).toEqual([stops(4, 5, 6), stops(1, 2, 3)]);
+    expect(provePlan(five, deployed(five), stop, plan).problem).toBeNull();
+  });
+
+  it('is missed by the proof if it stops last', () => {
+    const { waves } = makePlan(five, deployed(five), stop);
+    const reversed = waves.map(wave => ({ ...wave, steps: wave.steps.toReversed() }));
+    expect(provePlan(five, deployed(five), stop, { waves: reversed }).problem?.message).toContain('loses its majority');
+  });
+
+  it('keeps its followers if the run cannot stop it', () => {
+    const world = deployed(five);
+    const away = { ...world, hosts: { ...world.hosts, '10.0.0.1': unknownWithReason('it does not answer') } };
+    expect(story(five, away, stop)).toEqual([['E_GATE']]);
+  });
+});
