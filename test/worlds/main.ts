@@ -25,13 +25,14 @@ const slices = Array.from({ length: Math.ceil(wanted / SLICE) }, (_, at) => ({
 }));
 
 const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-worlds-'));
-const program = join(folder, 'worker.mjs');
+const program = join(folder, 'worker.cjs');
 await build({
   entryPoints: [join(import.meta.dirname, 'worker.ts')],
   outfile: program,
   bundle: true,
   platform: 'node',
-  format: 'esm',
+  format: 'cjs',
+  loader: { '.sh': 'text', '.lua': 'text', '.yml': 'text', '.md': 'text' },
   logLevel: 'error',
 });
 
