@@ -163,18 +163,23 @@ const CONNECTIONS: HealthCheck<'fe'> = {
   subject: 'fe',
   expected: 'free connections',
   warns: `at ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
-  fails: 'when all are taken',
+  fails: 'when all are taken, or the FE refuses this program for a limit of connections',
   why: 'An FE without a free connection refuses every login, also that of root.',
-  wayOut: 'Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy.',
+  wayOut:
+    'Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy. `npm run repair -- restart --service starrocks-fe` ends all connections. Both commands work without a free one.',
   metrics: ['starrocks_fe_connection_total'],
   settings: { qe_max_connection: 4096 },
-  judge: ({ address, metrics, setting }) =>
-    judgeReading(metrics, `the metrics of the FE on ${address}`, samples => {
+  judge: ({ address, metrics, setting, loginRefusal }) => {
+    // StarRocks goes on with counts and its own address, which differ between FEs that have the same trouble.
+    const answer = loginRefusal?.replace(/, connectionMap\..*/, '');
+    if (answer !== undefined) return failure(`The FE on ${address} refuses logins: "${answer}".`);
+    return judgeReading(metrics, `the metrics of the FE on ${address}`, samples => {
       const [open, limit] = [sampleValue(samples, 'starrocks_fe_connection_total'), setting('qe_max_connection')];
       const says = `The FE on ${address} has ${Math.max(0, limit - open)} of ${limit} connections left.`;
       if (open >= limit) return failure(says);
       return open >= MANY_CONNECTIONS * limit ? warning(says) : null;
-    }),
+    });
+  },
   alert: ({ of, setting }) => ({
     name: 'StarRocksConnectionsScarce',
     severity: 'warning',

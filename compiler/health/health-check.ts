@@ -37,6 +37,8 @@ export interface FrontendFacts extends NodeFacts {
   readonly journal?: { readonly isAlive: boolean; readonly entriesBehindLeader: number } | undefined;
   /** For the leader: journal entries since its newest image of the metadata. */
   readonly entriesSinceImage?: number | undefined;
+  /** StarRocks' words, if it has refused the program's login for a limit of connections. */
+  readonly loginRefusal?: string | undefined;
   /** Negative once the certificate has expired. */
   readonly certificateDaysLeft?: Reading<number> | undefined;
 }

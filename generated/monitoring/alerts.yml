@@ -51,7 +51,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The FE on {{ $labels.host }} has {{ $value }} of 4096 connections in use."
-          description: "Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy."
+          description: "Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy. `npm run repair -- restart --service starrocks-fe` ends all connections. Both commands work without a free one."
 
       # Up to 90 % the data cache may fill the disk: above that it gives way (disk_high_level of the BE).
       - alert: StarRocksDiskFilling

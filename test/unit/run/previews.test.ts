@@ -2,13 +2,12 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import type { Verb } from '#deploy/base/verbs.ts';
-import { isPlanRefused } from '#deploy/cli/run-in-terminal.ts';
 import { demoteDeviationsOfServicesLeftOut } from '#deploy/planner/verify/left-out.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/connections.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { failsWorkflowJob, runResultSentence } from '#deploy/report/verdict.ts';
+import { failsWorkflowJob, isPlanRefused, runResultSentence } from '#deploy/report/verdict.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
@@ -60,7 +59,9 @@ const failing: World = {
 
 describe('a plan without steps', () => {
   it('says that a healthy cluster is as declared', async () => {
-    expect(runResultSentence(await run('plan', running))).toBe('analytics is as declared. All 3 FEs and 3 BEs run.');
+    expect(runResultSentence(await run('plan', running))).toContain(
+      'analytics is as declared. All 3 FEs and 3 BEs run.',
+    );
   });
 
   it.each([
@@ -101,6 +102,17 @@ describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('%s', mode => {
     const report = await run(mode, world);
     expect(said(report)).toContain(text);
     expect(report.diagnoses).toContainEqual(expect.objectContaining({ code: 'D_ERROR_ANSWER', seen: text }));
+  });
+
+  it.each([
+    ['the leader', atConnectionLimit(running, '10.0.0.1', 'LEADER')],
+    ['every FE', allFull(running)],
+  ])('quotes the limit, and names the way out, if %s has no free connection', async (_, world) => {
+    const report = await run(mode, world);
+    expect(report.outcome).toBe(mode === 'drift' || mode === 'diagnose' ? 'differs' : 'failed');
+    expect(said(report)).toMatch(
+      /Reach cluster-wide connection limit, qe_max_connection=50.*restart --service starrocks-fe/,
+    );
   });
 
   it('sends nobody to start FEs that only lack a free connection', async () => {

@@ -6,7 +6,17 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { allFull, atConnectionLimit } from '../plan/full-frontends.ts';
-import { cluster, deployed, everything, meets, plannedSteps, prepared, stopped, story } from '../plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  meets,
+  plannedSteps,
+  prepared,
+  stopped,
+  story,
+  withMachine,
+} from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
 const raised = cluster([1, 2, 3].map(() => ({ fe_conf: 'more connections' })));
@@ -53,6 +63,14 @@ describe('while no FE has a free connection', () => {
     expect(refusals(three, world)).toEqual(['E_GATE 1 of 3 followers would remain, but a majority needs 2.']);
     const step = plannedSteps(three, full, restart).slice(0, 1);
     expect(invariantViolations(three, { world, away: {} }, step)).toEqual([expect.stringMatching(/majority/)]);
+  });
+
+  it('an FE without room for its metadata neither restarts nor counts for the majority', () => {
+    const path = three.hosts[1]?.fe?.folders.find(({ use }) => use === 'meta')?.host ?? '';
+    const disks = [{ path, free: 1e9, total: 1e11, access: 'writable' as const }];
+    const world = withMachine(full, '10.0.0.2', machine => ({ ...machine, disks }));
+    const chosen = (host: string) => plannedSteps(three, world, { ...restart, hosts: new Set([host]) });
+    expect([chosen('10.0.0.2'), chosen('10.0.0.3')]).toEqual([[], []]);
   });
 
   it('no FE restarts while two say that they lead', () => {

@@ -13,7 +13,7 @@ import {
   readOnlyView,
 } from '../planner/world/cluster-view.ts';
 import { allServicesOf } from '../planner/world/placement.ts';
-import type { World } from '../planner/world/world.ts';
+import { isAtConnectionLimit, type World } from '../planner/world/world.ts';
 import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/probe.ts';
 import { cleanLogLines, linesAfterLastMatch, linesSinceLastSuccessfulStart } from './logs.ts';
 
@@ -100,12 +100,15 @@ const ONLY_WARNINGS = /\/(?:fe\.warn\.log|(?:be|cn)\.WARNING)$/;
 /** Returns the unhealthy nodes, except those on machines in maintenance. */
 export const unhealthyNodes = (v: ClusterView): ClusterNode[] =>
   [...v.frontends, ...v.backends].filter(
-    node => !node.host.maintenance && !isNodeUp(node, EMPTY_RUN_PROGRESS) && !(v.rows === null && isWellAlone(node)),
+    node => !node.host.maintenance && !isNodeUp(node, EMPTY_RUN_PROGRESS) && !(v.rows === null && isWellAlone(v, node)),
   );
 
-/** Whether a BE answers and has its data. That counts as healthy while there is no leader to report on the BE. */
-const isWellAlone = (node: ClusterNode): boolean =>
-  node.service.kind === 'be' && node.answers === true && !hasLostData(node);
+/**
+ * Whether a node needs no search for a cause while there is no leader to report on it: a BE that answers and has its
+ * data, or an FE that only lacks a free connection, which a health check reports.
+ */
+const isWellAlone = ({ world }: ClusterView, node: ClusterNode): boolean =>
+  node.service.kind === 'be' ? node.answers === true && !hasLostData(node) : isAtConnectionLimit(world, node.key);
 
 /**
  * The log files to read for each kind of node. The container's own log repeats fe.log and all lines of a BE, but these

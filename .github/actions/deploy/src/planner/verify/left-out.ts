@@ -23,6 +23,7 @@ export function demoteDeviationsOfServicesLeftOut(
   // A deviation names a node that cluster.yaml no longer has by its address and port.
   const names = new Set([
     ...[...nodes, ...tools].map(({ key }) => key),
+    ...desired.hosts.flatMap(({ address }) => (requestIncludesHost(request, address) ? [] : address)),
     ...nodes.flatMap(({ row }) => (row === null ? [] : [memberEndpoint(row)])),
   ]);
   return all.map(one =>

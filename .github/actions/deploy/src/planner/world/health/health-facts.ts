@@ -7,7 +7,9 @@ import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
 import { leaderRow } from '../member-rows.ts';
 import { servicePlacementsOf } from '../placement.ts';
 import {
+  errorAnswerOf,
   type FrontendRow,
+  isAtConnectionLimit,
   knownValue,
   type MachinesByAddress,
   type ObservedMachine,
@@ -59,6 +61,7 @@ export function frontendFactsOf(v: ClusterView, node: FeNode): FrontendFacts {
     entriesSinceImage:
       row === leader && machine !== null ? leader.replayed_journal_id - (machine.fe.image ?? 0) : undefined,
     certificateDaysLeft: v.world.vitals?.[node.key]?.certificate_days_left,
+    loginRefusal: isAtConnectionLimit(v.world, node.key) ? errorAnswerOf(v.world, node.key)?.text : undefined,
   };
 }
 

@@ -1,0 +1,87 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Connection, createConnection } from 'mysql2/promise';
+import { afterAll, expect, it } from 'vitest';
+import { runResultSentence } from '#deploy/report/verdict.ts';
+import { describeInLab } from '../lab/describe-in-lab.ts';
+import type { LabHost } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
+import { problemsOf, QUERY_PORT, titlesOf } from './cluster.ts';
+import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+
+const LIMIT = 50;
+
+describeInLab('a pool of connections that leaks', () => {
+  let cluster: LabCluster;
+  const declare = (qe_max_connection: number) => cluster.declare({ defaults: { fe_conf: { qe_max_connection } } });
+  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, made => {
+    cluster = made;
+    declare(LIMIT);
+    return cluster.deploy();
+  });
+
+  const leaked: Connection[] = [];
+  afterAll(() => {
+    for (const connection of leaked) connection.destroy();
+  });
+
+  /** Takes all connections of this FE. Other clients hold one for a moment now and then. */
+  async function fill({ address }: LabHost): Promise<void> {
+    for (let held = 0; held < LIMIT; ) {
+      const connection = await createConnection({ host: address, port: QUERY_PORT, user: 'root' }).catch(error => {
+        expect(error.message).toMatch(/connection limit/);
+        return sleep(100, null);
+      });
+      if (connection === null) continue;
+      leaked.push(connection.on('error', () => undefined));
+      held += 1;
+    }
+  }
+
+  /** Returns the result of `status`, once all commands have quoted StarRocks and given no other advice. */
+  async function allCommandsNameTheLimit(): Promise<string> {
+    const modes = ['status', 'drift', 'diagnose', 'plan'] as const;
+    const reports = await Promise.all(modes.map(mode => cluster.run(mode)));
+    expect(reports.map(({ outcome }) => outcome)).toEqual(['failed', 'differs', 'differs', 'failed']);
+    for (const { findings, diagnoses } of reports) {
+      const said = JSON.stringify([findings, diagnoses]);
+      expect(said).toContain(`Reach cluster-wide connection limit, qe_max_connection=${LIMIT}`);
+      expect(said).not.toMatch(/Start the follower|D_UNKNOWN/);
+    }
+    return reports.slice(0, 1).map(runResultSentence).join();
+  }
+
+  let leader: LabHost;
+  let followers: LabHost[];
+
+  it('is named by every command when it has filled the leader', async () => {
+    leader = await cluster.leader();
+    followers = cluster.hosts.filter(host => host !== leader);
+    await fill(leader);
+    expect(await allCommandsNameTheLimit()).toContain(
+      `all 3 FEs and 3 BEs run. No free connection: ${leader.address}.`,
+    );
+  });
+
+  it('is named by every command when it has filled all FEs', async () => {
+    await Promise.all(followers.map(fill));
+    expect(await allCommandsNameTheLimit()).toContain('all 3 FEs and 3 BEs run. No free connection: ');
+  });
+
+  it('loses the connections of an FE that a person restarts', async () => {
+    const chosen = followers.slice(0, 1);
+    const hosts = chosen.map(({ address }) => address);
+    const report = await cluster.run('restart', { hosts, service: 'starrocks-fe', reason: 'no connection is free' });
+    expect([report.outcome, problemsOf(report)]).toEqual(['changed', []]);
+    expect(titlesOf(report)).toEqual([`restart starrocks-fe on ${hosts}`]);
+    await Promise.all(chosen.map(fill));
+  });
+
+  it('does not hold up the deploy that raises the limit, and costs no row', async () => {
+    expect((await cluster.run('status')).frontends).toEqual([]);
+    declare(2 * LIMIT);
+    expect((await cluster.run('plan')).outcome).toBe('differs');
+    const restarts = titlesOf(await cluster.deploy()).filter(title => title.startsWith('restart'));
+    expect(restarts).toEqual([...followers, leader].map(({ address }) => `restart starrocks-fe on ${address}`));
+    expect((await cluster.run('status')).outcome).toBe('converged');
+  });
+});
