@@ -146,7 +146,8 @@ export class Ledger {
     const lacks = [
       ...lasting.filter(name => isOfUsers(name) && (chosen?.includes(databaseOf(name)) ?? true) && !tables.has(name)),
       ...(rights === null ? ['users'] : []),
-      ...(hasCounts ? [] : ['counts']),
+      // Without a table there is nothing to count: StarRocks has refused the count of another backup of that run.
+      ...(hasCounts || tables.size === 0 ? [] : ['counts']),
       ...([...files.keys()].some(key => FILE_KINDS.image.test(key)) ? [] : ['image']),
     ];
     const uploaded = snapshots.flatMap(one => one.files.map(({ key, etag }) => [key, etag] as const));

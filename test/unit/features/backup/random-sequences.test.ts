@@ -100,4 +100,26 @@ describe('sequences that once broke a rule', () => {
     const killed = { ...ofShop, trouble: { kind: 'killed', at: { changes: 6, later: 0 } } } as const;
     expect(await exitCodes(killed, BACKUP, ofShop)).toEqual([0, 0]);
   });
+
+  it('do not finish a restore whose table another restore has brought back anew', async () => {
+    const codes = await exitCodes(
+      BACKUP,
+      { kind: 'drop-all-databases' },
+      { kind: 'restore', what: 'hr', trouble: { kind: 'refused', query: 'COUNT' } },
+      { kind: 'drop-table', table: 'hr.staff' },
+      { kind: 'restore', what: 'hr.staff' },
+      { kind: 'restore', what: 'all', databases: ['hr'] },
+    );
+    expect(codes).toEqual([0, 2, 0, 1]);
+  });
+
+  it('need no counts in a backup without a table', async () => {
+    const codes = await exitCodes(
+      { kind: 'backup', trouble: { kind: 'killed', at: { changes: 9, later: 0 } } },
+      { kind: 'backup', databases: ['hr'] },
+      { kind: 'drop-all-databases' },
+      { kind: 'backup', trouble: { kind: 'refused', query: 'COUNT' } },
+    );
+    expect(codes).toEqual([0, 0]);
+  });
 });

@@ -226,4 +226,26 @@ describe('the record of restores', () => {
     const { restores } = recordWithRestores(recordWithRestores(empty, [entry()]), [entry({ what: 'hr.people' })]);
     expect(restores.map(({ what }) => what)).toEqual(['hr.people']);
   });
+
+  const uncounted = (more: Partial<RecordedRestore> = {}) => entry({ todo: ['rows'], digests: {}, ...more });
+  const namesAfter = (...entries: readonly RecordedRestore[]) =>
+    entries.reduce((record, one) => recordWithRestores(record, [one]), empty).restores.map(({ what }) => what);
+
+  it('drops an unfinished restore whose table a later one brings back anew', () => {
+    expect(namesAfter(uncounted(), entry({ what: 'hr.people' }))).toEqual(['hr.people']);
+    expect(namesAfter(uncounted({ what: 'hr.people' }), entry())).toEqual(['hr']);
+  });
+
+  it.each([
+    ['puts a copy beside its table', uncounted(), entry({ what: 'hr.people', isCopy: true })],
+    ['is of another table', uncounted({ what: 'hr.people' }), entry({ what: 'hr.pay' })],
+    ['goes into another database', uncounted({ what: 'hr.people' }), entry({ into: 'hr_restored', isCopy: true })],
+  ])('keeps an unfinished restore if a later one %s', (_, earlier, later) => {
+    expect(namesAfter(earlier, later)).toEqual([later.what, earlier.what]);
+  });
+
+  it('keeps an unfinished restore when an earlier one is finished', () => {
+    const copy = entry({ what: 'hr.people', isCopy: true });
+    expect(namesAfter(uncounted(), copy, entry({ todo: [] }))).toEqual(['hr', 'hr.people']);
+  });
 });

@@ -54,14 +54,28 @@ export function newestRestoreRecord(texts: readonly string[], clusterId: string)
   return newest;
 }
 
-/** Returns the next version of a record, in which these entries replace those about the same things. */
+/**
+ * Returns the next version of a record. These entries replace those about the same things, and a new one also ends the
+ * unfinished restores that it supersedes.
+ */
 export function recordWithRestores(record: RestoreRecord, entries: readonly RecordedRestore[]): RestoreRecord {
-  // StarRocks remembers one job for each database. A new one ends the restores that only their job could vouch for.
+  const isNew = (one: RecordedRestore): boolean =>
+    !record.restores.some(({ what, started }) => what === one.what && started === one.started);
   const replaces = (old: RecordedRestore, one: RecordedRestore): boolean =>
-    one.what === old.what || (one.into === old.into && old.todo.length > 0 && old.digests === undefined);
+    one.what === old.what || (old.todo.length > 0 && supersedes(one, old) && isNew(one));
   const others = record.restores.filter(old => !entries.some(one => replaces(old, one)));
   const restores = [...entries, ...others].filter(({ todo }, at) => todo.length > 0 || at < KEPT_RESTORES);
   return { ...record, revision: record.revision + 1, restores };
+}
+
+/** Whether no run can finish an earlier restore once this one has begun. */
+function supersedes(later: RecordedRestore, earlier: RecordedRestore): boolean {
+  if (later.into !== earlier.into) return false;
+  // StarRocks remembers one job for each database, and without digests only that job could vouch for the tables.
+  if (earlier.digests === undefined) return true;
+  // A restore takes only free names. If these include one of the earlier restore, somebody has dropped that table.
+  const isOfDatabase = ({ what }: RecordedRestore): boolean => !what.includes('.');
+  return isOfDatabase(later) || (isOfDatabase(earlier) && !later.isCopy);
 }
 
 /** A database's last restore job, as SHOW RESTORE has it. */
