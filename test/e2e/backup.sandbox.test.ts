@@ -190,7 +190,7 @@ it('tells a file that the bucket has lost before it restores anything, and the l
   s3.lose(new RegExp(String.raw`__ss_${databases['sales']?.snapshot}/.*\.dat\.`));
   const { code, stdout } = await run('restore', 'sales.orders');
   expect([code, stdout]).toEqual([1, expect.stringContaining('E_ROWS_LOST')]);
-  expect(stdout).toMatch(/Nothing was restored, because the backup \w+ is damaged: in sales\.orders/);
+  expect(stdout).toMatch(/The backup \w+ is damaged: in sales\.orders/);
   expect((await backup('--list')).stdout).toContain('DAMAGED: in sales.orders');
   const told = await cluster.host(1).run(`cat ${cluster.host(1).deployDir}/conf/prometheus/backups.yml`);
   expect(told.stdout).toContain('starrocks_incomplete_backup_timestamp_seconds');

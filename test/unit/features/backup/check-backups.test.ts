@@ -169,7 +169,20 @@ describe('before a restore', () => {
   it('a list of files that cannot be read leaves the table not compared, and offers no swap', async () => {
     s3.overwrite(inFolder(await backUp(), 'files/hr'));
     const { results, beside } = await restored({ what: 'hr.people' });
-    expect([results?.find(({ item }) => item === 'table')?.kind, beside]).toEqual(['not-compared', undefined]);
+    const message = 'hr.people_restored may differ from the backup: the list of the files of hr cannot be read.';
+    expect(results?.find(({ item }) => item === 'table')).toMatchObject({ kind: 'not-compared', message });
+    expect(beside).toBeUndefined();
+  });
+
+  it('a damaged database is told with the newest backup that has the whole database', async () => {
+    const [good, spoilt] = [await backUp(), await backUp()];
+    s3.lose(inSales(spoilt, DATA));
+    expect((await restored({ what: 'sales' })).problems).toMatchObject([
+      {
+        message: expect.stringMatching(/^The backup \w+ is damaged: in sales\.orders, /),
+        hint: expect.stringContaining(`npm run restore -- sales --from ${good.name}`),
+      },
+    ]);
   });
 
   it('the damage of another table is no reason to refuse', async () => {

@@ -113,6 +113,14 @@ describe('sequences that once broke a rule', () => {
     expect(codes).toEqual([0, 2, 0, 1]);
   });
 
+  it('do not name the grant that every cluster has as one that a killed restore may have given', async () => {
+    const killed = { kind: 'restore', what: 'all', trouble: { kind: 'killed', at: { changes: 4, later: 0 } } } as const;
+    const steps: Step[] = [BACKUP, { kind: 'found-anew' }, killed, { kind: 'restore', what: 'all' }];
+    const story = (await play({ keep: 1, steps })).story.join('\n');
+    expect(story).toContain('finish the restore of');
+    expect(story).not.toContain('information_schema');
+  });
+
   it('need no counts in a backup without a table', async () => {
     const codes = await exitCodes(
       { kind: 'backup', trouble: { kind: 'killed', at: { changes: 9, later: 0 } } },

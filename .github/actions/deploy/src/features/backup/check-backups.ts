@@ -11,8 +11,10 @@ import {
   type Backup,
   type BackupDamage,
   type BackupManifest,
+  damagedBackupText,
   type MissingOrChangedFiles,
 } from './decide/manifest.ts';
+import { type RestorePlan, restoredPartName } from './decide/restore-plan.ts';
 
 /** How many snapshots have their files listed in parallel. */
 const PARALLEL_LISTINGS = 4;
@@ -89,8 +91,7 @@ export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup):
   if ((await bucket.manifestOf(name)).manifest === null) return { ...backup, damaged };
   if (why !== before?.why || before.by !== 'check') {
     const hint = `It no longer counts, and older backups stay in its place. ${LIFECYCLE_HINT}`;
-    const message = `The backup ${name} is damaged: ${why}.`;
-    const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'check', message, hint });
+    const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'check', message: damagedBackupText(name, why), hint });
     run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
     await writeDamageMark(run, name, damaged);
   }
@@ -99,65 +100,59 @@ export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup):
 
 const LIFECYCLE_HINT = 'Look for a lifecycle rule of the bucket, or for somebody else who deletes or writes there.';
 
-/** The part of a backup that one RESTORE reads. */
-interface NeededTables {
-  /** The database in the backup. */
-  readonly from: string;
-  readonly tables: readonly { readonly from: string }[];
+function findFaultsOfPlan(run: BackupOrRestoreRun, backup: Backup, plans: readonly RestorePlan[]): Promise<Faults> {
+  const tablesOf = ({ from, tables }: RestorePlan): string[] | null =>
+    tables.length === backup.databases[from]?.tables.length ? null : tables.map(table => table.from);
+  return findFaults(run, backup, new Map(plans.map(one => [one.from, tablesOf(one)])));
 }
 
-function findFaultsOfPlan(run: BackupOrRestoreRun, backup: Backup, plan: readonly NeededTables[]): Promise<Faults> {
-  const tablesOf = ({ from, tables }: NeededTables): string[] | null =>
-    tables.length === backup.databases[from]?.tables.length ? null : tables.map(table => table.from);
-  return findFaults(run, backup, new Map(plan.map(one => [one.from, tablesOf(one)])));
-}
+/** For how many damaged databases a refusal names another backup. */
+const MAX_HINTS = 3;
 
 /**
  * Checks that the bucket has every file that a restore needs: StarRocks waits for ever for some missing files, and
  * silently skips others. Damage elsewhere in the backup is reported, but does not stop the restore.
  * @returns the backup with the damage that is known now
- * @throws DeployError E_ROWS_LOST, with the newest other backup that has the table
+ * @throws DeployError E_ROWS_LOST, with the newest other backup that has the table or the database
  */
 export async function checkBackupFilesBeforeRestore(
   run: BackupOrRestoreRun,
   backup: Backup,
-  plan: readonly NeededTables[],
+  plans: readonly RestorePlan[],
 ): Promise<Backup> {
   const { name, damaged } = backup;
-  const faults = await findFaultsOfPlan(run, backup, plan);
+  const faults = await findFaultsOfPlan(run, backup, plans);
   const why = faultsText(faults);
   if (why !== null && (damaged === undefined || damaged.by === 'manifest'))
     await writeDamageMark(run, name, { why, by: 'check' });
-  const [lost] = faults.data;
-  if (lost !== undefined) {
+  if (why === null) return backup;
+  const lost = plans.filter(({ from }) => faults.data.some(({ of }) => of.split('.')[0] === from));
+  if (lost.length > 0) {
     const catalog = { backups: await run.backups(), source: run.options.source };
-    throw new DeployError({
-      code: 'E_ROWS_LOST',
-      step: 'check',
-      message: `Nothing was restored, because the backup ${name} is damaged: ${why}.`,
-      hint: `${lostDataHint(catalog, backup, lost.of)} ${LIFECYCLE_HINT}`,
-    });
+    const hints = lost.slice(0, MAX_HINTS).map(plan => lostDataHint(catalog, backup, restoredPartName(plan)));
+    const hint = [...hints, LIFECYCLE_HINT].join(' ');
+    throw new DeployError({ code: 'E_ROWS_LOST', step: 'check', message: damagedBackupText(name, why), hint });
   }
-  if (why === null || damaged !== undefined) return backup;
-  const message = `The backup ${name} is damaged: ${why}. ${LIFECYCLE_HINT}`;
+  if (damaged !== undefined) return backup;
+  const message = `${damagedBackupText(name, why)} ${LIFECYCLE_HINT}`;
   run.addResults([{ item: 'backup', name, kind: 'damaged', message }]);
   return { ...backup, damaged: { why, by: 'check' } };
 }
 
 /**
  * Checks the files of a restore again after its job. StarRocks may have skipped one that was lost since the first check.
- * @returns a clause that says what is lost; null if nothing is
+ * @returns a clause that says why the tables may lack something; null if the bucket has all their files
  */
 export async function checkBackupFilesAfterRestore(
   run: BackupOrRestoreRun,
   backup: Backup,
-  plan: NeededTables,
+  plan: RestorePlan,
 ): Promise<string | null> {
   const { data, others } = await findFaultsOfPlan(run, backup, [plan]);
   // Without the list, nobody can tell whether a file is lost.
   const why = faultsText({ data, others: others.filter(fault => fault === unreadListText(plan.from)) });
   if (why !== null && backup.damaged?.by !== 'restore') await writeDamageMark(run, backup.name, { why, by: 'check' });
-  return why;
+  return data.length === 0 ? why : `the bucket has lost files during the restore (${why})`;
 }
 
 /**

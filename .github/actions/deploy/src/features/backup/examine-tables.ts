@@ -67,7 +67,7 @@ export async function examineRestoredTables(
   const { counts, failures } = await countPartitionRows(sql, plan.to, [...intact.keys()]);
   const [counted, failed] = [new Map(Object.entries(counts)), new Map(Object.entries(failures))];
   const loss = await checkBackupFilesAfterRestore(run, backup, plan);
-  const doubt = loss === null ? {} : { doubt: `the bucket has lost files during the restore (${loss})` };
+  const doubt = loss === null ? {} : { doubt: loss };
   const compared = [...saved].map(([name, one]): [string, TableComparison] => {
     const table = intact.get(name);
     if (table === undefined) return [name, notCompared(live.has(name) ? CHANGED_SINCE : 'somebody has dropped it')];

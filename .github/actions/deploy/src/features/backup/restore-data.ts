@@ -113,8 +113,9 @@ export class DataRestorer {
     const lost = plan.tables.find(({ to }) => compared.get(to)?.kind === 'lost');
     if (lost !== undefined)
       await markBackupDamaged(run, backup.name, `${plan.from}.${lost.from} came back without all its rows`);
+    const savedNames = new Map(plan.tables.map(({ from, to }) => [`${plan.to}.${to}`, `${plan.from}.${from}`]));
     const results = resultsOfTables(new Map([...compared].map(([table, one]) => [`${plan.to}.${table}`, one])), {
-      lost: lostDataHint(catalog, backup, `${plan.from}.${lost?.from}`),
+      lost: name => lostDataHint(catalog, backup, savedNames.get(name) ?? name),
       notCompared: mayCompareLater ? 'Fix that, and run this again to compare it.' : '',
     });
     run.addResults([...results, ...this.#sideEffects(plan, examined)]);

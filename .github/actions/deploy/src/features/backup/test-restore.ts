@@ -14,7 +14,7 @@ import {
 } from './check-backups.ts';
 import { chooseBackupToProve } from './decide/choose-backup.ts';
 import { isRowCountStillValid, type RowCounts } from './decide/compare-table.ts';
-import type { Backup } from './decide/manifest.ts';
+import { type Backup, damagedBackupText } from './decide/manifest.ts';
 import { isGoodResult, messagesOfResults, problemsOfResults, provesBackup, resultsOfTables } from './decide/verdict.ts';
 import { examineRestoredTables } from './examine-tables.ts';
 import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
@@ -72,10 +72,7 @@ export async function testRestoreBackup(
   const { name, damaged } = backup;
   const lose = (problem: Problem) => run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
   if (damaged !== undefined) {
-    const told = {
-      message: `The backup ${name} is damaged: ${damaged.why}.`,
-      hint: 'Make another one with `npm run backup`.',
-    };
+    const told = { message: damagedBackupText(name, damaged.why), hint: 'Make another one with `npm run backup`.' };
     if (run.results.every(({ kind }) => kind !== 'lost'))
       lose(makeProblem({ code: 'E_ROWS_LOST', step: 'prove', ...told }));
     return 'nothing came back, because it is damaged';
@@ -116,14 +113,14 @@ async function restoreSample(
     to: table,
     ...(partition !== null && { partition }),
   }));
-  await checkBackupFilesBeforeRestore(run, backup, [{ from, tables }]);
   const compare = async (to: string): Promise<Sample> => {
     const plan = { ...copied, from, to, tables, isWhole: false };
+    await checkBackupFilesBeforeRestore(run, backup, [plan]);
     await beginRestore(plan, { ...jobs, replicas: cluster.replicas });
     await waitForRestore(plan, jobs);
     const { compared } = await examineRestoredTables(run, backup, plan, { kind: 'watched' });
     const named = new Map([...compared].map(([table, one]) => [`${from}.${table}`, one]));
-    const results = resultsOfTables(named, { lost: UNRELIABLE_HINT, notCompared: '' });
+    const results = resultsOfTables(named, { lost: () => UNRELIABLE_HINT, notCompared: '' });
     return { results, values: await compareValues(run, samples, counts.get(from) ?? {}, to) };
   };
   const names = tables.map(({ to }) => to);

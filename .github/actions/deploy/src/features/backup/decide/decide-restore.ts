@@ -8,6 +8,7 @@ import {
   type Backup,
   backupStartTime,
   copiedUserDatabases,
+  damagedBackupText,
   type SelectedDatabases,
   selectionIncludesDatabases,
   tableNamesOf,
@@ -151,7 +152,7 @@ function refuseIfBackupLacksScope(scope: RestoreScope, backup: Backup, world: Re
 const damageResults = ({ name, damaged }: Backup): ItemResult[] =>
   damaged === undefined
     ? []
-    : [{ item: 'backup', name, kind: 'damaged', message: `The backup ${name} is damaged: ${damaged.why}.` }];
+    : [{ item: 'backup', name, kind: 'damaged', message: damagedBackupText(name, damaged.why) }];
 
 function leftOutResults({ scope, databases }: RestoreIntent, backup: Backup, world: RestoreWorld): ItemResult[] {
   const { name, chosen, missing } = backup;

@@ -150,6 +150,8 @@ export interface BackupDamage {
   readonly by: 'check' | 'restore' | 'manifest';
 }
 
+export const damagedBackupText = (name: string, why: string): string => `The backup ${name} is damaged: ${why}.`;
+
 /** A backup in the bucket. */
 export interface Backup extends BackupManifest {
   /** A restore from this backup has returned all expected rows. */

@@ -51,7 +51,7 @@ export function provesBackup(results: readonly ItemResult[]): boolean {
  */
 export function resultsOfTables(
   compared: ReadonlyMap<string, TableComparison>,
-  hints: { readonly lost: string; readonly notCompared: string },
+  hints: { readonly lost: (name: string) => string; readonly notCompared: string },
 ): ItemResult[] {
   const alike = new Map<string, string[]>();
   const reasonOf = ({ kind, why }: TableComparison): string => (kind === 'uncounted' ? kind : why);
@@ -76,7 +76,7 @@ export function resultsOfTables(
       code: 'E_ROWS_LOST',
       step: 'restore',
       message,
-      hint: kind === 'lost' ? hints.lost : DROPPED_SINCE_HINT,
+      hint: kind === 'lost' ? hints.lost(name) : DROPPED_SINCE_HINT,
     });
     return { item: 'table', name, kind, problem };
   });

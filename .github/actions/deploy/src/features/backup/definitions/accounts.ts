@@ -195,10 +195,21 @@ function rightChanges({ roles, users, grants }: Accounts): SqlChange[] {
   ];
 }
 
+/** Every new cluster has this grant (AuthorizationMgr.java), so its presence is no gain from an earlier restore. */
+const BUILT_IN_GRANT = grantStatement({
+  privilege: 'SELECT',
+  on: { kind: 'ALL TABLES', database: 'information_schema' },
+  to: { role: PUBLIC_ROLE },
+  mayPassOn: false,
+});
+
 /** Returns the changes that grant privileges and roles. The objects of the grants must exist. */
 export function grantChanges(wanted: Accounts, present: Accounts): SqlChange[] {
   const given = new Set(rightChanges(present).map(({ what }) => what));
-  return rightChanges(wanted).map(one => (given.has(one.what) ? { ...one, statements: [] } : one));
+  return rightChanges(wanted).map(one => {
+    if (!given.has(one.what)) return one;
+    return one.what === BUILT_IN_GRANT ? { what: one.what, statements: [] } : { ...one, statements: [] };
+  });
 }
 
 /**
