@@ -13,10 +13,11 @@ import { type BackupDecision, type BackupWorld, decideBackup, type UnfinishedBac
 import {
   BACKUP_FILE_NAMES,
   type Backup,
-  backupContentsSummary,
   backupStartTime,
+  copiedUserDatabases,
   type OmittedTableOrDatabase,
   type SavedFeMetadata,
+  tableNamesOf,
   utcMinuteText,
 } from './decide/manifest.ts';
 import { readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
@@ -30,7 +31,7 @@ import {
 } from './starrocks/copy-database.ts';
 import {
   backupFailureHint,
-  databaseBackupFailedError,
+  DatabaseNotCopiedError,
   lastBackupJob,
   readDataTableNames,
 } from './starrocks/snapshot-job.ts';
@@ -170,7 +171,7 @@ async function completeBackup(
   run.addResults(
     gaps.map(gap => ({ item: 'definition', name: gap.what, kind: 'left-out', message: unreadableDefinitionText(gap) })),
   );
-  const holds = backupContentsSummary(backup).replace('database', databaseNoun(decision)).replace(',', ' with');
+  const holds = `${plural(copiedUserDatabases(backup).length, databaseNoun(decision))} with ${plural(tableNamesOf(backup).length, 'table')}`;
   if (missing.length > 0 || metadata === undefined) run.notes.push(`The backup ${name} has the rest: ${holds}.`);
   const isChecked = !decision.mustProve || (await proveNewBackup(run, backup, jobs));
   await checkAndPruneBackups(run, isChecked ? name : null);
@@ -182,24 +183,25 @@ async function copyDatabases(
   { decision: { databases, absent }, copier }: BackupInProgress,
 ): Promise<{ copies: Copies; missing: OmittedTableOrDatabase[] }> {
   const copies = new Map<string, FinishedDatabaseCopy>();
+  const missing: OmittedTableOrDatabase[] = [];
   for (const database of databases) {
     await run.step([{ item: 'database', name: database.name }], async () => {
-      const copy = await copier.waitForCopy(database);
+      const copy = await copier.waitForCopy(database).catch(error => {
+        missing.push({ what: database.name, why: error instanceof DatabaseNotCopiedError ? error.why : error.message });
+        throw error;
+      });
       copies.set(database.name, copy);
+      missing.push(...copy.missing);
       run.addResults(resultsOfCopy(database.name, copy));
       return `${plural(copy.tables.length, 'table')} as of ${utcMinuteText(copy.as_of)}`;
     });
   }
   for (const name of absent) {
     const hint = 'Correct `backup.databases` in cluster.yaml.';
-    const { problem } = databaseBackupFailedError({ name }, 'the cluster has none of this name', hint);
+    const { problem, why } = new DatabaseNotCopiedError({ name }, 'the cluster has none of this name', hint);
     run.addResults([{ item: 'database', name, kind: 'failed', problem }]);
+    missing.push({ what: name, why });
   }
-  const missing = [...databases.map(({ name }) => name), ...absent].flatMap(what => {
-    const result = run.results.findLast(({ item, name }) => item === 'database' && name === what);
-    const why = result?.kind === 'failed' ? result.problem.message.replace(/^.*?: |\.$/g, '') : '';
-    return copies.get(what)?.missing ?? [{ what, why }];
-  });
   return { copies, missing };
 }
 

@@ -17,7 +17,7 @@ import type { BackupBucket } from './bucket/backup-bucket.ts';
 import { FeMetadataCopier } from './bucket/fe-metadata.ts';
 import { type ClusterIdentity, clusterIdentity } from './decide/manifest.ts';
 import { refuseIfReleaseLogsBucketKeys, uploadByFrontend } from './starrocks/backup-repository.ts';
-import type { BackupSql } from './starrocks/partitions.ts';
+import type { BackupSql } from './starrocks/backup-sql.ts';
 
 /** The facts about a cluster that a backup or a restore needs. */
 interface ObservedCluster {

@@ -8,6 +8,7 @@ import {
   type LiveTable,
   notCompared,
   type RestoreEvidence,
+  type RowCounts,
   savedTablesOf,
   type TableComparison,
   tableDigest,
@@ -20,7 +21,14 @@ import {
   type PartitionExpiry,
   readPartitionExpiry,
 } from './definitions/tables-and-views.ts';
-import { type BackupSql, countPartitionRows, readLiveTables } from './starrocks/partitions.ts';
+import { type BackupSql, resultOrSqlFailure } from './starrocks/backup-sql.ts';
+import { countPartitionRows, readLiveTables } from './starrocks/partitions.ts';
+
+/** A backup with its row counts by database; they are null if the bucket has lost them. */
+export interface CountedBackup {
+  readonly backup: Backup;
+  readonly rows: ReadonlyMap<string, RowCounts> | null;
+}
 
 export interface ExaminedTables {
   /** By the name of the restored table. */
@@ -40,19 +48,16 @@ export interface ExaminedTables {
  */
 export async function examineRestoredTables(
   run: BackupOrRestoreRun,
-  backup: Backup,
+  { backup, rows }: CountedBackup,
   plan: RestorePlan,
   evidence: RestoreEvidence,
 ): Promise<ExaminedTables> {
   const { sql, bucket } = run.connected;
   run.doing(`comparing ${plan.to} with the backup`);
   const info = await readSnapshotInfo(bucket, plan.snapshot);
-  const saved = savedTablesOf(backup, plan, info && snapshotPartitionVersions(info), await bucket.rowCountsOf(backup));
+  const saved = savedTablesOf(backup, plan, info && snapshotPartitionVersions(info), rows);
   const names = [...saved.keys()];
-  const live = await readLiveTables(sql, plan.to, names).catch(error => {
-    if (error instanceof SqlFailure) return error;
-    throw error;
-  });
+  const live = await resultOrSqlFailure(readLiveTables(sql, plan.to, names));
   if (live instanceof SqlFailure) {
     const failed = notCompared(`its partitions could not be read (${sqlRefusalReason(live)})`);
     const compared = new Map(names.map(name => [name, failed]));
@@ -64,7 +69,8 @@ export async function examineRestoredTables(
     if (table !== undefined && isAsRestored(table, one, evidence)) intact.set(name, table);
   }
   const expiry = await suspendExpiry(sql, plan.to, [...intact.keys()]);
-  const { counts, failures } = await countPartitionRows(sql, plan.to, [...intact.keys()]);
+  const partitions = new Map([...intact].map(([name, table]) => [name, table.partitions]));
+  const { counts, failures } = await countPartitionRows(sql, plan.to, [...intact.keys()], partitions);
   const [counted, failed] = [new Map(Object.entries(counts)), new Map(Object.entries(failures))];
   const loss = await checkBackupFilesAfterRestore(run, backup, plan);
   const doubt = loss === null ? {} : { doubt: loss };

@@ -6,7 +6,7 @@ import { markBackupDamaged } from './check-backups.ts';
 import { type BackupCatalog, lostDataHint } from './decide/choose-backup.ts';
 import type { RestoreEvidence } from './decide/compare-table.ts';
 import type { RestoreStep } from './decide/decide-restore.ts';
-import { type Backup, backupStartTime, utcMinuteText } from './decide/manifest.ts';
+import { backupStartTime, utcMinuteText } from './decide/manifest.ts';
 import { type RestorePlan, restoredPartName, restoresUnderDifferentName } from './decide/restore-plan.ts';
 import {
   jobOfRecordedRestore,
@@ -19,7 +19,7 @@ import { comparisonSummary, isGoodResult, resultsOfTables } from './decide/verdi
 import { restoredTableSettings, type SavedDefinitions } from './definitions/restore-definitions.ts';
 import { rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
 import { reenablePartitionExpiryHints } from './definitions/tables-and-views.ts';
-import { type ExaminedTables, examineRestoredTables } from './examine-tables.ts';
+import { type CountedBackup, type ExaminedTables, examineRestoredTables } from './examine-tables.ts';
 import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
 import { beginRestore, readRestoreJob, waitForRestore } from './starrocks/restore-job.ts';
 
@@ -27,8 +27,7 @@ export const readRestoreRecord = async (connected: BackupAccess): Promise<Restor
   newestRestoreRecord(await connected.readRestores(), connected.cluster.identity.id ?? '');
 
 /** The backup that a restore reads, with its definitions and the other backups beside it. */
-interface RestoreSource {
-  readonly backup: Backup;
+interface RestoreSource extends CountedBackup {
   readonly saved: SavedDefinitions;
   readonly catalog: BackupCatalog;
 }
@@ -108,7 +107,7 @@ export class DataRestorer {
 
   async #compare(plan: RestorePlan, entry: RecordedRestore, evidence: RestoreEvidence): Promise<string> {
     const [run, { backup, catalog }] = [this.#run, this.#source];
-    const examined = await examineRestoredTables(run, backup, plan, evidence);
+    const examined = await examineRestoredTables(run, this.#source, plan, evidence);
     const { compared, digests, mayCompareLater } = examined;
     const lost = plan.tables.find(({ to }) => compared.get(to)?.kind === 'lost');
     if (lost !== undefined)

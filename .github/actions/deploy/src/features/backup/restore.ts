@@ -78,7 +78,8 @@ async function restoreFromBackup(run: BackupOrRestoreRun, what: string, from: st
     return { headline: `would restore ${part}, and write over nothing` };
   }
 
-  const restorer = new DataRestorer(run, { backup, saved, catalog: world }, await run.openRepository());
+  const rows = await connected.bucket.rowCountsOf(backup);
+  const restorer = new DataRestorer(run, { backup, rows, saved, catalog: world }, await run.openRepository());
   const failed: string[] = [];
   for (const step of decision.steps) if (!(await restorer.restore(step))) failed.push(step.plan.from);
   if (failed.length === 0) nameIsTaken();

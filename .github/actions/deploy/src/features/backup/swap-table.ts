@@ -15,7 +15,8 @@ import {
   tableSettingChanges,
 } from './definitions/tables-and-views.ts';
 import { readRestoreRecord } from './restore-data.ts';
-import { type BackupSql, countRowsStatement, queryWithinTimeLimit, readLiveTables } from './starrocks/partitions.ts';
+import { type BackupSql, queryWithinTimeLimit, resultOrSqlFailure } from './starrocks/backup-sql.ts';
+import { countRowsStatement, readLiveTables } from './starrocks/partitions.ts';
 
 /**
  * Replaces a table with its restored copy, which gets the same grants. Deletes nothing.
@@ -114,13 +115,8 @@ async function exchangeTables(
 }
 
 async function rowCountText(sql: BackupSql, database: string, name: string): Promise<string> {
-  try {
-    const [row] = await queryWithinTimeLimit(sql, countRowsStatement(database, name, [null]));
-    return plural(Number(row?.['found']), 'row');
-  } catch (error) {
-    if (!(error instanceof SqlFailure)) throw error;
-    return 'rows that could not be counted';
-  }
+  const rows = await resultOrSqlFailure(queryWithinTimeLimit(sql, countRowsStatement(database, name, [null])));
+  return rows instanceof SqlFailure ? 'rows that could not be counted' : plural(Number(rows[0]?.['found']), 'row');
 }
 
 /** A routine load refers to its table by id, so it keeps writing into the old table after a swap. */

@@ -13,7 +13,7 @@ import {
   markBackupProven,
 } from './check-backups.ts';
 import { chooseBackupToProve } from './decide/choose-backup.ts';
-import { isRowCountStillValid, type RowCounts } from './decide/compare-table.ts';
+import { isRowCountStillValid, type RowCounts, type TableComparison } from './decide/compare-table.ts';
 import { type Backup, damagedBackupText } from './decide/manifest.ts';
 import { isGoodResult, messagesOfResults, problemsOfResults, provesBackup, resultsOfTables } from './decide/verdict.ts';
 import { examineRestoredTables } from './examine-tables.ts';
@@ -89,9 +89,9 @@ export async function testRestoreBackup(
   }
 }
 
-/** The result of each table of a sample, and whether its values equal those of the original, if that is known. */
+/** The comparison of each table of a sample, and whether its values equal those of the original, if that is known. */
 interface Sample {
-  readonly results: readonly ItemResult[];
+  readonly compared: ReadonlyMap<string, TableComparison>;
   readonly values: ReadonlyMap<string, boolean>;
 }
 
@@ -102,8 +102,8 @@ async function restoreSample(
 ): Promise<Sample> {
   const { bucket, sql, cluster } = run.connected;
   run.doing('choosing tables to bring back');
-  const counts = (await bucket.rowCountsOf(backup)) ?? new Map<string, RowCounts>();
-  const candidates = await samplePartitionCandidates({ sql, bucket }, backup, counts);
+  const rows = (await bucket.rowCountsOf(backup)) ?? new Map<string, RowCounts>();
+  const candidates = await samplePartitionCandidates({ sql, bucket }, backup, rows);
   const samples = chooseSamplePartitions(candidates, backup.name, cluster.freeBytes);
   const from = samples[0]?.database ?? '';
   const copied = backup.databases[from];
@@ -118,10 +118,9 @@ async function restoreSample(
     await checkBackupFilesBeforeRestore(run, backup, [plan]);
     await beginRestore(plan, { ...jobs, replicas: cluster.replicas });
     await waitForRestore(plan, jobs);
-    const { compared } = await examineRestoredTables(run, backup, plan, { kind: 'watched' });
+    const { compared } = await examineRestoredTables(run, { backup, rows }, plan, { kind: 'watched' });
     const named = new Map([...compared].map(([table, one]) => [`${from}.${table}`, one]));
-    const results = resultsOfTables(named, { lost: () => UNRELIABLE_HINT, notCompared: '' });
-    return { results, values: await compareValues(run, samples, counts.get(from) ?? {}, to) };
+    return { compared: named, values: await compareValues(run, samples, rows.get(from) ?? {}, to) };
   };
   const names = tables.map(({ to }) => to);
   const { result, left } = await withTestRestoreDatabase(names, proofContext(run), compare);
@@ -170,13 +169,11 @@ async function compareValues(
   return found;
 }
 
-async function judgeSample(run: BackupOrRestoreRun, backup: Backup, sample: Sample): Promise<string> {
-  const { values } = sample;
-  const results = sample.results.map((one): ItemResult => {
-    const hasOtherValues = values.get(one.name) === false;
-    if (!hasOtherValues && one.kind !== 'lost') return one;
-    const why = 'problem' in one ? one.problem.message.slice(one.name.length + 1) : OTHER_VALUES;
-    const message = `${one.name} of the backup ${backup.name} ${why}`;
+async function judgeSample(run: BackupOrRestoreRun, backup: Backup, { compared, values }: Sample): Promise<string> {
+  const results = resultsOfTables(compared, { lost: () => UNRELIABLE_HINT, notCompared: '' }).map((one): ItemResult => {
+    const { kind, why } = compared.get(one.name) ?? {};
+    if (kind !== 'lost' && values.get(one.name) !== false) return one;
+    const message = `${one.name} of the backup ${backup.name} ${kind === 'lost' ? `is not whole: ${why}.` : OTHER_VALUES}`;
     const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint: UNRELIABLE_HINT });
     return { item: 'table', name: one.name, kind: 'lost', problem };
   });

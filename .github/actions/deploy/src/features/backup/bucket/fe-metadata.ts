@@ -12,8 +12,9 @@ import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts
 import type { ClusterMachines } from '../../../run/cluster-machines.ts';
 import type { RunOptions } from '../../../run/run-state.ts';
 import { BACKUP_FILE_NAMES, type Backup, type SavedFeMetadata } from '../decide/manifest.ts';
+import { restoreError } from '../decide/restore-plan.ts';
+import { type BackupSql, resultOrSqlFailure } from '../starrocks/backup-sql.ts';
 import { BACKUP_INTERRUPTED_PROBLEM, type JobPollingSettings, waitForNextPoll } from '../starrocks/copy-database.ts';
-import type { BackupSql } from '../starrocks/partitions.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import { type ArchiveLocation, downloadDecrypted, uploadEncrypted } from './encrypted-archive.ts';
 
@@ -51,15 +52,9 @@ export class FeMetadataCopier {
     // Remember the highest image number of all FEs; only a higher one counts as new. An FE that was down may fetch the
     // others' old image, which would look new if that FE were compared with itself.
     const before = Math.max(...this.#frontends.map(({ address }) => imageOn(hosts[address])));
-    const refusal = await sql.query('ALTER SYSTEM CREATE IMAGE').then(
-      () => null,
-      error => {
-        if (!(error instanceof SqlFailure)) throw error;
-        return metadataNotSavedError(bareStarRocksErrorText(error.message));
-      },
-    );
+    const answer = await resultOrSqlFailure(sql.query('ALTER SYSTEM CREATE IMAGE'));
     return async () => {
-      if (refusal !== null) throw refusal;
+      if (answer instanceof SqlFailure) throw metadataNotSavedError(bareStarRocksErrorText(answer.message));
       const { host, image } = await this.#waitForNewImage(before, pace);
       this.#options.onProgress({ host: null, service: null, doing: 'copying the metadata of the FEs' });
       const archive = readMetadataImage({ host, connection: machines.connections.reached(host.address) }, image);
@@ -127,6 +122,3 @@ const CHECKPOINT_HINT = 'Search fe.log of the FEs for "checkpoint". `timeouts.im
 
 const metadataNotSavedError = (why: string, hint = 'Fix that, and run the backup again.'): DeployError =>
   new DeployError({ code: 'E_METADATA', message: `The metadata of the FEs is not in the backup: ${why}.`, hint });
-
-const restoreError = (message: string, hint: string): DeployError =>
-  new DeployError({ code: 'E_RESTORE', message, hint });

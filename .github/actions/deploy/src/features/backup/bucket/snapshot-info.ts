@@ -1,4 +1,4 @@
-import type { PartitionVersion } from '../decide/compare-table.ts';
+import type { PartitionVersionsByTable } from '../decide/compare-table.ts';
 import { combineSubPartitionVersions, PLACEHOLDER_PARTITION_NAME } from '../starrocks/partitions.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 
@@ -66,9 +66,7 @@ function partsOf(partition: InfoPartition): InfoPartition[] {
 }
 
 /** Returns the partitions as they were at the moment of the snapshot, by table and name. */
-export const snapshotPartitionVersions = ({
-  backup_objects,
-}: SnapshotInfo): ReadonlyMap<string, ReadonlyMap<string, PartitionVersion>> =>
+export const snapshotPartitionVersions = ({ backup_objects }: SnapshotInfo): PartitionVersionsByTable =>
   new Map(
     Object.entries(backup_objects).map(([table, { partitions }]) => [
       table,

@@ -15,6 +15,9 @@ export interface PartitionVersion {
   readonly ids: string;
 }
 
+/** The partitions of a database, by table name and then by partition name. */
+export type PartitionVersionsByTable = ReadonlyMap<string, ReadonlyMap<string, PartitionVersion>>;
+
 /** The version of a partition that was never loaded into. */
 export const EMPTY_PARTITION_VERSION = 1;
 
@@ -49,7 +52,7 @@ export interface SavedTable {
 export function savedTablesOf(
   { databases, damaged }: Backup,
   plan: RestorePlan,
-  versions: ReadonlyMap<string, SavedTable['partitions']> | null,
+  versions: PartitionVersionsByTable | null,
   counts: ReadonlyMap<string, RowCounts> | null,
 ): Map<string, SavedTable> {
   const copied = databases[plan.from];

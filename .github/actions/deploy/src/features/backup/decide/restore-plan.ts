@@ -153,5 +153,5 @@ export function recycleBinAdvice(
   };
 }
 
-const restoreError = (message: string, hint: string): DeployError =>
+export const restoreError = (message: string, hint: string): DeployError =>
   new DeployError({ code: 'E_RESTORE', message, hint });

@@ -3,7 +3,7 @@ import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quo
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { type VolumeSettings, volumeLocation } from '../../../remote/starrocks/storage-volume.ts';
 import { repositoryProperties, sameFolder } from './backup-repository.ts';
-import type { BackupSql } from './partitions.ts';
+import type { BackupSql } from './backup-sql.ts';
 
 type Sql = Pick<BackupSql, 'query'>;
 

@@ -11,11 +11,11 @@ import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } f
 import type { RowCounts } from '../decide/compare-table.ts';
 import type { StartedSnapshot } from '../decide/decide-backup.ts';
 import type { CopiedDatabase, OmittedTableOrDatabase } from '../decide/manifest.ts';
-import type { BackupSql } from './partitions.ts';
+import type { BackupSql } from './backup-sql.ts';
 import { countPartitionRows, readTableSchemas, stillValidRowCounts } from './partitions.ts';
 import {
   beginSnapshot,
-  databaseBackupFailedError,
+  DatabaseNotCopiedError,
   type ExcludedTables,
   jobProgress,
   LEADER_LACKS_UTF_8_MESSAGE,
@@ -134,7 +134,7 @@ export class DatabaseCopy {
     } catch (error) {
       // Fail only this database if StarRocks refuses the statement: somebody may have dropped the database meanwhile.
       if (error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.fault))
-        this.end = { error: databaseBackupFailedError(this.database, bareStarRocksErrorText(error.message)) };
+        this.end = { error: new DatabaseNotCopiedError(this.database, bareStarRocksErrorText(error.message)) };
       else if (error instanceof DeployError && error.problem.code === 'E_BACKUP') this.end = { error };
       else throw error;
     }
@@ -153,7 +153,7 @@ export class DatabaseCopy {
     // still contains the job of that backup, which would stay pending for ever.
     if (state === 'PENDING' && snapshotStartTime(other) !== null) return this.#cancel();
     const hint = `If nobody needs it, run \`CANCEL BACKUP FROM ${this.database.name}\`, and back up again.`;
-    throw databaseBackupFailedError(this.database, `the backup ${other} is in the way, and ${why}`, hint);
+    throw new DatabaseNotCopiedError(this.database, `the backup ${other} is in the way, and ${why}`, hint);
   }
 
   async #follow(begun: StartedSnapshot, stillMs: number): Promise<void> {
@@ -186,7 +186,7 @@ export class DatabaseCopy {
   async #giveUp(why: string, { State: state }: SqlRow): Promise<void> {
     await this.#cancel();
     if (state !== 'UPLOADING') return this.#again(why);
-    this.end = { error: databaseBackupFailedError(this.database, why, BUCKET_ACCESS_HINT), upload: why };
+    this.end = { error: new DatabaseNotCopiedError(this.database, why, BUCKET_ACCESS_HINT), upload: why };
   }
 
   async #cancel(): Promise<void> {
@@ -194,7 +194,7 @@ export class DatabaseCopy {
   }
 
   #again(why: string): void {
-    if (this.#tries >= TRIES) throw databaseBackupFailedError(this.database, why);
+    if (this.#tries >= TRIES) throw new DatabaseNotCopiedError(this.database, why);
     [this.begun, this.doing, this.error] = [null, 'beginning again', null];
   }
 

@@ -1,23 +1,21 @@
 import { parseStarRocksByteSize } from '../../../planner/world/gates.ts';
-import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { listDatabases } from '../../../remote/starrocks/databases.ts';
 import { sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
 import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
-import type { SqlRow } from '../../../remote/starrocks/rows.ts';
-import { isTransientFailure, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
+import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import {
   EMPTY_PARTITION_VERSION,
   isRowCountStillValid,
   type LiveTable,
   type PartitionRowCount,
   type PartitionVersion,
+  type PartitionVersionsByTable,
   type RowCounts,
   shortDigest,
 } from '../decide/compare-table.ts';
 import type { TableSchema } from '../decide/manifest.ts';
 import { isSqlRefusal, sqlRefusalReason } from '../definitions/sql-changes.ts';
-
-export type BackupSql = Pick<ClusterSql, 'query' | 'ofLeader' | 'once' | 'close'>;
+import { type BackupSql, isTooSlow, queryWithinTimeLimit, resultOrSqlFailure } from './backup-sql.ts';
 
 interface Partition extends PartitionVersion {
   /** The size of one replica as the BEs reported it: 0 for some minutes after the first load. */
@@ -145,15 +143,6 @@ const PARTITIONS_PER_QUERY = 50;
 /** After this many queries that were too slow, the rest of the database is not counted. */
 const MAX_SLOW_QUERIES = 3;
 
-/** Sends a query that may be too slow for the time limit. It is sent again only if the FE was lost. */
-export const queryWithinTimeLimit = (sql: BackupSql, statement: string): Promise<SqlRow[]> =>
-  sql.once(statement).catch(error => {
-    if (error instanceof SqlFailure && (isTooSlow(error) || !isTransientFailure(error))) throw error;
-    return sql.query(statement);
-  });
-
-const isTooSlow = ({ fault, message }: SqlFailure): boolean => fault === 'timeout' || /time(d )?out/i.test(message);
-
 export interface CountedRows {
   readonly counts: RowCounts;
   /** By table, a clause that says why a partition that stood still has no count. */
@@ -163,14 +152,16 @@ export interface CountedRows {
 /**
  * Counts the rows of each partition, and records its version, so that a restore can be verified. Omits partitions that
  * are written to meanwhile.
+ * @param known the partitions of the tables, if the caller has just read them
  */
 export async function countPartitionRows(
   sql: BackupSql,
   name: string,
   tables: readonly string[],
+  known?: PartitionVersionsByTable,
 ): Promise<CountedRows> {
   try {
-    const before = await readPartitions(sql, name);
+    const before = known ?? (await readPartitions(sql, name));
     const counts: [string, RowCounts[string]][] = [];
     const errors: [string, SqlFailure][] = [];
     for (const table of tables) {
@@ -208,22 +199,12 @@ async function countRows(
   table: string,
   partitions: readonly (readonly [string, PartitionVersion])[],
 ): Promise<[string, PartitionRowCount][] | SqlFailure> {
-  try {
-    const rows = await queryWithinTimeLimit(
-      sql,
-      countRowsStatement(
-        database,
-        table,
-        partitions.map(([name]) => name),
-      ),
-    );
-    const found = new Map(rows.map(({ part, found: count }) => [Number(part), Number(count)]));
-    if (found.size !== partitions.length) return new SqlFailure('refused', 'its answer lacks a partition');
-    return partitions.map(([name, { version, ids }], at) => [name, [version, found.get(at) ?? 0, ids]]);
-  } catch (error) {
-    if (error instanceof SqlFailure) return error;
-    throw error;
-  }
+  const names = partitions.map(([name]) => name);
+  const rows = await resultOrSqlFailure(queryWithinTimeLimit(sql, countRowsStatement(database, table, names)));
+  if (rows instanceof SqlFailure) return rows;
+  const found = new Map(rows.map(({ part, found: count }) => [Number(part), Number(count)]));
+  if (found.size !== partitions.length) return new SqlFailure('refused', 'its answer lacks a partition');
+  return partitions.map(([name, { version, ids }], at) => [name, [version, found.get(at) ?? 0, ids]]);
 }
 
 /**
@@ -240,10 +221,7 @@ export const countRowsStatement = (database: string, table: string, partitions: 
     .join(' UNION ALL ');
 
 /** Returns the counts that are still valid for the partitions in `now`. */
-export const stillValidRowCounts = (
-  counted: RowCounts,
-  now: ReadonlyMap<string, ReadonlyMap<string, PartitionVersion>>,
-): RowCounts =>
+export const stillValidRowCounts = (counted: RowCounts, now: PartitionVersionsByTable): RowCounts =>
   Object.fromEntries(
     Object.entries(counted).map(([table, rows]) => [
       table,

@@ -8,8 +8,8 @@ import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sq
 import { BACKUP_JOB_TIMEOUT_SECONDS } from '../decide/decide-backup.ts';
 import type { RestorePlan } from '../decide/restore-plan.ts';
 import { type RestoreJob, restoreJobKey } from '../decide/restore-record.ts';
+import type { BackupSql } from './backup-sql.ts';
 import { type BackupOrRestoreJobContext, waitForNextPoll } from './copy-database.ts';
-import type { BackupSql } from './partitions.ts';
 import { jobProgress, progressFingerprint, taskErrors, unfinishedTasks } from './snapshot-job.ts';
 
 export interface RestoreContext extends BackupOrRestoreJobContext {

@@ -6,7 +6,7 @@ import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../decide/decide-backup.ts';
 import type { OmittedTableOrDatabase } from '../decide/manifest.ts';
-import type { BackupSql } from './partitions.ts';
+import { type BackupSql, resultOrSqlFailure } from './backup-sql.ts';
 import { readTableSchemas } from './partitions.ts';
 
 /** The suffix in the name of a snapshot that holds only selected tables instead of a whole database. */
@@ -152,7 +152,7 @@ export async function beginSnapshot(
       const { tables: names, why } = bad;
       missing.push(...names.map(table => ({ what: `${database.name}.${table}`, why })));
       tables = tables.filter(table => !names.includes(table));
-      if (tables.length === 0) throw databaseBackupFailedError(database, why);
+      if (tables.length === 0) throw new DatabaseNotCopiedError(database, why);
     }
     const isWhole = bad === null && !hasTwins;
     const answer = await submitBackup(database, isWhole ? null : tables, to);
@@ -163,7 +163,7 @@ export async function beginSnapshot(
     };
     // If the error names no table, a view or an external table may be the cause. These hold no data, so try once more
     // with only the data tables listed, and give up if that has failed too.
-    if (bad.tables.length === 0 && !isWhole) throw databaseBackupFailedError(database, bad.why);
+    if (bad.tables.length === 0 && !isWhole) throw new DatabaseNotCopiedError(database, bad.why);
   }
 }
 
@@ -174,16 +174,13 @@ async function submitBackup(
   { sql, repository }: Repository,
 ): Promise<string | SqlFailure> {
   const snapshot = snapshotName(database.name, new Date(), tables !== null);
-  try {
-    await sql.query(backupStatement({ database: database.name, snapshot, repository }, tables));
-    return snapshot;
-  } catch (error) {
-    if (!(error instanceof SqlFailure)) throw error;
-    // Ignore the error if the job exists anyway: the first answer may have been lost, and the statement sent twice.
-    if ((await lastBackupJob(sql, database))?.['SnapshotName'] === snapshot) return snapshot;
-    if (error.fault === 'no-privilege') throw error;
-    return error;
-  }
+  const statement = backupStatement({ database: database.name, snapshot, repository }, tables);
+  const answer = await resultOrSqlFailure(sql.query(statement));
+  if (!(answer instanceof SqlFailure)) return snapshot;
+  // Ignore the error if the job exists anyway: the first answer may have been lost, and the statement sent twice.
+  if ((await lastBackupJob(sql, database))?.['SnapshotName'] === snapshot) return snapshot;
+  if (answer.fault === 'no-privilege') throw answer;
+  return answer;
 }
 
 async function findRefusedTables(
@@ -201,18 +198,17 @@ async function findRefusedTables(
   return found;
 }
 
-/** Returns the error for a database that cannot be copied. Other databases are not affected. */
-export const databaseBackupFailedError = (
-  { name }: Pick<Database, 'name'>,
-  why: string,
-  hint = backupFailureHint(why),
-): DeployError =>
-  new DeployError({
-    code: 'E_BACKUP',
-    step: `back up ${name}`,
-    message: `The database ${name} is not in the backup: ${why}.`,
-    hint,
-  });
+/** The error for a database that cannot be copied. Other databases are not affected. */
+export class DatabaseNotCopiedError extends DeployError {
+  /** The reason as a clause, which the manifest keeps. */
+  readonly why: string;
+
+  constructor({ name }: Pick<Database, 'name'>, why: string, hint = backupFailureHint(why)) {
+    const message = `The database ${name} is not in the backup: ${why}.`;
+    super({ code: 'E_BACKUP', step: `back up ${name}`, message, hint });
+    this.why = why;
+  }
+}
 
 /** The reason for omitting a table that has a non-ASCII character in its name, or in that of a partition or rollup. */
 export const LEADER_LACKS_UTF_8_MESSAGE = 'the leader does not run with UTF-8, and would spoil its names';

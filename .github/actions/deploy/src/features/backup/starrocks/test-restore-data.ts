@@ -8,8 +8,8 @@ import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { BackupBucket } from '../bucket/backup-bucket.ts';
 import { isRowCountStillValid, type RowCounts } from '../decide/compare-table.ts';
 import { type BackupManifest, copiedUserDatabases } from '../decide/manifest.ts';
-import type { BackupSql } from './partitions.ts';
-import { queryWithinTimeLimit, readColumnTypes, readPartitions } from './partitions.ts';
+import { type BackupSql, queryWithinTimeLimit } from './backup-sql.ts';
+import { readColumnTypes, readPartitions } from './partitions.ts';
 
 /** A partition that a test restore can use as a sample, because the backup recorded its row count. */
 export interface SamplePartition {
