@@ -28,7 +28,11 @@ const listed = { bucket, backup: '20261224T010000Z', snapshot: 'sales' };
 const FILES = 'files.json';
 
 async function check(tables: readonly string[] | null): Promise<void> {
-  const { losses, unread } = await checkSnapshotFiles(listed, JSON.parse(await bucket.read(FILES)), tables);
+  const { losses, unread } = await checkSnapshotFiles(
+    listed,
+    JSON.parse(String(await bucket.readBytes(FILES))),
+    tables,
+  );
   if (losses.length + unread.length > 0) throw new Error(`The check finds ${JSON.stringify({ losses, unread })}.`);
 }
 

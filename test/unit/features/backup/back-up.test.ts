@@ -133,7 +133,7 @@ it('tables whose names differ only in their case are all in the backup', async (
 
 describe('the counts of rows', () => {
   const counts = async () => {
-    const text = await bucketFor(desired.cluster).read(`${(await manifests())[0]?.name}/rows.json`);
+    const text = String(await bucketFor(desired.cluster).readBytes(`${(await manifests())[0]?.name}/rows.json`));
     return JSON.parse(text).sales;
   };
   const partition = (name: string, IS_TEMP: string) => ({

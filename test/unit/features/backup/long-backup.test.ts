@@ -2,7 +2,6 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import { filesOfResumableBackups, unfinishedBackups } from '#deploy/features/backup/bucket/unfinished-backup.ts';
-import { uploadProgressText } from '#deploy/features/backup/starrocks/copier.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import {
   bucketFor,
@@ -24,7 +23,7 @@ const pace = { pollMs: 5, stillMs: HOUR };
 beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'], shouldAdvanceTime: true, now: Date.UTC(2026, 11, 24, 1) }));
 afterEach(() => void vi.useRealTimers());
 
-const isUpload = (doing: string): boolean => /^backing up .*: (uploading|\d)/.test(doing);
+const isUpload = (doing: string): boolean => /^backing up .*: uploading/.test(doing);
 const later = (hours: number) => vi.setSystemTime(Date.now() + hours * HOUR);
 const begun = () => fe.statements.filter(sql => sql.startsWith('BACKUP')).length;
 const days = async () => (await manifests()).map(({ name }) => name.slice(0, 11));
@@ -78,7 +77,7 @@ describe('an interrupted run', () => {
     await interrupted();
     starrocks.databases['hr'] = { people: 9 };
     await backUp();
-    const rows = await bucketFor(desired.cluster).read(`${(await manifests())[0]?.name}/rows.json`);
+    const rows = String(await bucketFor(desired.cluster).readBytes(`${(await manifests())[0]?.name}/rows.json`));
     expect(JSON.parse(rows).hr.people.p1).toEqual([8, 7, expect.any(String)]);
   });
 
@@ -170,26 +169,14 @@ it('of two runs, only the later one completes a backup', async () => {
   expect([(await second)?.problems, begun(), await days()]).toEqual([[], 2, ['20261224T01']]);
 });
 
-describe('a long upload', () => {
-  it('shows what the bucket has, of what the BEs have reported', async () => {
-    hold('20261224');
-    let told = '';
-    await backUp((doing, stop) => {
-      told = doing;
-      if (doing.includes('about')) stop();
-    });
-    expect(told).toBe('backing up 2 databases: 0 B of about 40 B');
+it('a long upload shows how much the bucket has', async () => {
+  hold('20261224');
+  let told = '';
+  await backUp((doing, stop) => {
+    told = doing;
+    if (doing.includes('so far')) stop();
   });
-
-  it('shows its pace and the time to go', () => {
-    const TB = 2 ** 40;
-    const readings = [
-      { ms: 0, bytes: TB },
-      { ms: HOUR, bytes: 1.25 * TB },
-    ];
-    expect(uploadProgressText(readings, 5 * TB)).toBe('1.3 TB of about 5.0 TB, 72.8 MB/s, 15 h to go');
-    expect([uploadProgressText(readings, 0), uploadProgressText([], TB)]).toEqual(['1.3 TB, 72.8 MB/s', null]);
-  });
+  expect(told).toBe('backing up 2 databases: uploading, 0 B so far');
 });
 
 describe('a backup of chosen databases', () => {

@@ -23,33 +23,28 @@ const infoOf = (
 });
 
 /** Answers with rows of partitions_meta. */
-const sqlWith = (...rows: readonly (readonly [name: string, id: number, version: number, size: string])[]) =>
+const sqlWith = (...rows: readonly (readonly [name: string, id: number, version: number])[]) =>
   ({
     query: async () =>
-      rows.map(([PARTITION_NAME, id, version, DATA_SIZE]) => ({
+      rows.map(([PARTITION_NAME, id, version]) => ({
         TABLE_NAME: 'orders',
         PARTITION_NAME,
         PARTITION_ID: `${id}`,
         VISIBLE_VERSION: `${version}`,
-        DATA_SIZE,
-        REPLICATION_NUM: '3',
         IS_TEMP: '0',
       })),
   }) as unknown as ClusterSql;
 
-it('a partition of several parts has one version in the cluster and in a snapshot, and a size in both forms', async () => {
+it('a partition of several parts has one version in the cluster and in a snapshot', async () => {
   const info = infoOf({
     orders: {
       p1: { ...part(8, 3), subPartitions: { 10: part(10, 2), 9: part(9, 3) } },
       [PLACEHOLDER_PARTITION_NAME]: part(11, 1),
     },
   });
-  const now = await readPartitions(
-    sqlWith(['p1', 9, 3, '118662'], ['p1', 10, 2, '3KB'], [PLACEHOLDER_PARTITION_NAME, 11, 1, '0']),
-    'sales',
-  );
+  const now = await readPartitions(sqlWith(['p1', 9, 3], ['p1', 10, 2], [PLACEHOLDER_PARTITION_NAME, 11, 1]), 'sales');
   expect(snapshotPartitionVersions(info).get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10' }]]));
-  expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10', bytes: 39_554 + 1024, written: '' }]]));
+  expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10', written: '' }]]));
 });
 
 it('a spoilt name is found at a table, a partition, a rollup and a view, and a real question mark is none', () => {
@@ -78,7 +73,7 @@ it('a proof takes sizes from the bucket, and no partition whose size is unknown'
   const orders = { truncated: [2, 9, '10'], orders: [2, 9, '20'], unknown: [2, 9, '30'], empty: [1, 0, '40'] } as const;
   const databases = { sales: { snapshot: 's', timestamp: '', as_of: '', tables: ['orders'] } };
   const samples = await samplePartitionCandidates(
-    { sql: sqlWith(['truncated', 50, 1, '0']), bucket },
+    { sql: sqlWith(['truncated', 50, 1]), bucket },
     { ...lostManifestPlaceholder('a'), databases },
     new Map([['sales', { orders }]]),
   );

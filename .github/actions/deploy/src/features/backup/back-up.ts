@@ -20,6 +20,7 @@ import {
   tableNamesOf,
   utcMinuteText,
 } from './decide/manifest.ts';
+import { openResult } from './decide/verdict.ts';
 import { readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
 import { finalizeBackup, unusedBackupName } from './new-backup.ts';
 import { checkAndPruneBackups } from './retention.ts';
@@ -168,9 +169,7 @@ async function completeBackup(
     return { headline: 'no database could be copied', copies };
   }
   const { name, gaps = [], metadata } = backup;
-  run.addResults(
-    gaps.map(gap => ({ item: 'definition', name: gap.what, kind: 'left-out', message: unreadableDefinitionText(gap) })),
-  );
+  run.addResults(gaps.map(gap => openResult('left-out', gap.what, unreadableDefinitionText(gap))));
   const holds = `${plural(copiedUserDatabases(backup).length, databaseNoun(decision))} with ${plural(tableNamesOf(backup).length, 'table')}`;
   if (missing.length > 0 || metadata === undefined) run.notes.push(`The backup ${name} has the rest: ${holds}.`);
   const isChecked = !decision.mustProve || (await proveNewBackup(run, backup, jobs));

@@ -15,7 +15,7 @@ import {
   type RestoreRecord,
   recordWithRestores,
 } from './decide/restore-record.ts';
-import { comparisonSummary, isGoodResult, resultsOfTables } from './decide/verdict.ts';
+import { comparisonSummary, isGoodResult, openResult, resultsOfTables } from './decide/verdict.ts';
 import { restoredTableSettings, type SavedDefinitions } from './definitions/restore-definitions.ts';
 import { rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
 import { reenablePartitionExpiryHints } from './definitions/tables-and-views.ts';
@@ -137,12 +137,7 @@ export class DataRestorer {
     if (!restoresUnderDifferentName(plan) && saved.definitions.loads.some(({ database }) => database === plan.from))
       notes.push(`The offsets of the routine loads of ${plan.from} are as of ${read}, and its rows as of ${copied}.`);
     const name = `the expiry of partitions in ${plan.to}`;
-    return notSuspended.map(one => ({
-      item: 'definition',
-      name,
-      kind: 'differs',
-      message: rejectedSqlChangeMessage(one),
-    }));
+    return notSuspended.map(one => openResult('differs', name, rejectedSqlChangeMessage(one)));
   }
 
   async #recordProgress(entries: readonly RecordedRestore[]): Promise<void> {

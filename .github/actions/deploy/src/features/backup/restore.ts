@@ -117,7 +117,7 @@ function definitionsStep(
     plans: steps.map(({ plan }) => plan),
     failed: [...failed, ...databasesWithoutSnapshot(backup, saved)],
     isResumed: steps.some(({ resumes }) => resumes !== null),
-    backends: Math.max(1, cluster.backends),
+    backends: cluster.backends,
   });
   return {
     async show() {

@@ -2,9 +2,9 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { listDatabases, readExistingTables } from '../../remote/starrocks/databases.ts';
 import { sqlName } from '../../remote/starrocks/quoting.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
-import type { ItemResult } from '../../report/item-result.ts';
 import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
 import { decideSwap, notSwappedError, type SwapDecision, swapTableNames } from './decide/decide-swap.ts';
+import { openResult } from './decide/verdict.ts';
 import { readAccounts } from './definitions/accounts.ts';
 import { grantStatement, isGrantOnTable } from './definitions/grants.ts';
 import { executeSqlChanges, rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
@@ -92,27 +92,17 @@ async function exchangeTables(
   await give(original.name, `ALTER TABLE ${sqlName(database, original.name)} SWAP WITH ${sqlName(kept)}`);
   const message = `${database}.${kept} has the old rows, and keeps its grants. Drop it when you no longer need it.`;
   run.addResults([
-    ...refused.map(
-      (one): ItemResult => ({
-        item: 'definition',
-        name: one.what,
-        kind: 'differs',
-        message: rejectedSqlChangeMessage(one),
-      }),
-    ),
+    ...refused.map(one => openResult('differs', one.what, rejectedSqlChangeMessage(one))),
     ...gained.map(
-      (name): ItemResult => ({
-        item: 'definition',
-        name,
-        kind: 'present',
-        message: `Only the copy had this right, and the table has it now: ${name}.`,
-      }),
+      name => ({ item: 'definition', name, kind: 'present', message: `${ONLY_OF_COPY}: ${name}.` }) as const,
     ),
     { item: 'table', name: `${database}.${original.name}`, kind: 'verified', message },
   ]);
   run.notes.push(...reenablePartitionExpiryHints({ database, table: original.name }, expiry));
   return `${plural(grants.length, 'grant')} given again`;
 }
+
+const ONLY_OF_COPY = 'Only the copy had this right, and the table has it now';
 
 async function rowCountText(sql: BackupSql, database: string, name: string): Promise<string> {
   const rows = await resultOrSqlFailure(queryWithinTimeLimit(sql, countRowsStatement(database, name, [null])));

@@ -1,5 +1,11 @@
 import type { SqlConnection } from './client.ts';
-import { SHOW_PROC_DBS, STATISTICS_DATABASE, showTablesStatement } from './replicas.ts';
+import {
+  type DataTable,
+  parseDataTables,
+  SHOW_PROC_DBS,
+  STATISTICS_DATABASE,
+  showTablesStatement,
+} from './replicas.ts';
 import { WRITE_CHECK_DATABASE } from './write-check-tables.ts';
 
 export interface Database {
@@ -24,6 +30,10 @@ export const listDatabases = async (sql: Queries): Promise<Database[]> =>
 
 export const listUserDatabases = async (sql: Queries): Promise<Database[]> =>
   (await listDatabases(sql)).filter(({ name }) => isUserDatabase(name));
+
+/** Returns the tables and materialized views of a database. @throws SqlFailure */
+export const readDataTables = async (sql: Queries, { name, id }: Database): Promise<DataTable[]> =>
+  parseDataTables(name, id, await sql.query(showTablesStatement(id)));
 
 /** The ids of all tables and views, by database and name. */
 export type ExistingTables = ReadonlyMap<string, ReadonlyMap<string, number>>;

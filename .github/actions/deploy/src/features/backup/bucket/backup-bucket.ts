@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
 import type { RowCounts } from '../decide/compare-table.ts';
 import {
@@ -73,11 +74,6 @@ export class BackupBucket {
     return this.write(name, `${JSON.stringify(value, null, 1)}\n`);
   }
 
-  /** Returns the text of an object. */
-  async read(name: string): Promise<string> {
-    return (await this.readBytes(name)).toString('utf8');
-  }
-
   readBytes(name: string): Promise<Buffer> {
     return this.#client.read(`${this.#folder}${name}`);
   }
@@ -95,7 +91,7 @@ export class BackupBucket {
     return this.#client.delete(names.map(name => `${this.#folder}${name}`));
   }
 
-  /** Returns the paths of all objects in a folder, in the form that `read` accepts. */
+  /** Returns the paths of all objects in a folder, in the form that `find` accepts. */
   async names(folder: string): Promise<string[]> {
     return (await this.objects(folder)).map(({ name }) => `${folder}${name}`);
   }
@@ -201,12 +197,8 @@ export class BackupBucket {
 
   /** Reads a backup's row counts by database. @returns null if the bucket has lost them */
   async rowCountsOf({ name }: BackupManifest): Promise<ReadonlyMap<string, RowCounts> | null> {
-    const text = await this.find(`${name}/${BACKUP_FILE_NAMES.rows}`);
-    try {
-      return new Map(Object.entries(JSON.parse(text ?? '')));
-    } catch {
-      return null;
-    }
+    const counts = parseJson((await this.find(`${name}/${BACKUP_FILE_NAMES.rows}`)) ?? '');
+    return counts instanceof Object ? new Map(Object.entries(counts)) : null;
   }
 
   /** Writes a backup's manifest, its second copy and the `done` marker. From then on the backup counts as existing. */
@@ -273,11 +265,7 @@ const hasBackup = (has: (object: string) => boolean): boolean =>
 
 /** Parses the object that marks a backup as damaged. The backup counts as damaged even if the text is unreadable. */
 function readDamage(text: string): BackupDamage {
-  try {
-    const { why, by } = JSON.parse(text);
-    if (typeof why === 'string') return { why, by: by === 'check' ? by : 'restore' };
-  } catch {
-    // The text cannot be parsed, so return a generic reason below.
-  }
+  const { why, by } = (parseJson(text) ?? {}) as Partial<BackupDamage>;
+  if (typeof why === 'string') return { why, by: by === 'check' ? by : 'restore' };
   return { why: `it has a ${BACKUP_FILE_NAMES.damaged}`, by: 'restore' };
 }

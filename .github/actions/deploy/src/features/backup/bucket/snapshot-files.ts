@@ -174,11 +174,7 @@ export async function recordSnapshotFiles(
       } else if (broken[0] !== undefined) {
         const first = `the tablet ${broken[0]} has ${isChanged(broken[0]) ? 'a changed file' : 'no header'}`;
         gaps.add({ table, count: broken.length, first });
-      } else if (
-        rows > 0 &&
-        version === versions?.get(table)?.get(name)?.version &&
-        !ids.some(tablet => has(tablet, DATA))
-      )
+      } else if (rows > 0 && version === taken && !ids.some(id => has(id, DATA)))
         gaps.add({ table, count: 1, first: `the data files of the partition ${name} are missing` });
     }
   }

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { DeployError } from '../../../base/error.ts';
 import { isTooOldToResume, type StartedSnapshot, type UnfinishedBackup } from '../decide/decide-backup.ts';
 import { isBackupName } from '../decide/manifest.ts';
@@ -14,13 +15,8 @@ const FOLDER = 'unfinished/';
 const objectOf = (name: string): string => `${FOLDER}${name}.json`;
 
 async function readRecord(bucket: BackupBucket, name: string): Promise<StoredRecord | null> {
-  const text = await bucket.find(objectOf(name));
-  try {
-    const found = JSON.parse(text ?? 'null');
-    return found?.format === 1 && found.name === name && found.snapshots instanceof Object ? found : null;
-  } catch {
-    return null;
-  }
+  const found = parseJson((await bucket.find(objectOf(name))) ?? '') as StoredRecord | null | undefined;
+  return found?.format === 1 && found.name === name && found.snapshots instanceof Object ? found : null;
 }
 
 /** Returns the unfinished backups of all clusters with this name, the newest first. */

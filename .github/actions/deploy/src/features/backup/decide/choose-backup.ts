@@ -10,6 +10,7 @@ import {
   selectionIncludesDatabases,
   tableNamesOf,
 } from './manifest.ts';
+import { restoreError } from './restore-plan.ts';
 
 /** The backups that a restore can read. */
 export interface BackupCatalog {
@@ -141,22 +142,19 @@ export function restoreCommand({ source }: Partial<BackupCatalog>, words: readon
 
 function noSuchBackupError({ source }: BackupCatalog, name: string): DeployError {
   const of = source === undefined ? 'this cluster' : source.cluster;
-  return new DeployError({
-    code: 'E_RESTORE',
-    message: name === '' ? `The bucket has no backup of ${of}.` : `The bucket has no backup ${name}.`,
-    hint:
-      source === undefined
-        ? '`npm run backup -- --list` shows the backups. Check `backup.location` in cluster.yaml, and the name of the cluster.'
-        : 'Write `backup.location` of the other cluster, a slash and its name. `npm run restore` with only `--from` shows its backups.',
-  });
+  return restoreError(
+    name === '' ? `The bucket has no backup of ${of}.` : `The bucket has no backup ${name}.`,
+    source === undefined
+      ? '`npm run backup -- --list` shows the backups. Check `backup.location` in cluster.yaml, and the name of the cluster.'
+      : 'Write `backup.location` of the other cluster, a slash and its name. `npm run restore` with only `--from` shows its backups.',
+  );
 }
 
 function refuseClusterSnapshots(backups: readonly Backup[]): void {
   const [path] = backups.flatMap(one => one.cluster_snapshot ?? []);
   if (path === undefined) return;
-  throw new DeployError({
-    code: 'E_RESTORE',
-    message: `The data of this cluster is on object storage, so there is only a snapshot of the whole cluster, in ${path}.`,
-    hint: 'For a table dropped since yesterday, try RECOVER TABLE. For a lost cluster, follow "Restore the cluster" on StarRocks\' page "Cluster Snapshot".',
-  });
+  throw restoreError(
+    `The data of this cluster is on object storage, so there is only a snapshot of the whole cluster, in ${path}.`,
+    'For a table dropped since yesterday, try RECOVER TABLE. For a lost cluster, follow "Restore the cluster" on StarRocks\' page "Cluster Snapshot".',
+  );
 }

@@ -1,6 +1,5 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
-import { DeployError } from '../../../base/error.ts';
 import type { ExistingTables } from '../../../remote/starrocks/databases.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import { type BackupCatalog, backupHolds, chooseBackup, otherBackupAdvice } from './choose-backup.ts';
@@ -19,6 +18,7 @@ import {
   type RestoreScope,
   resolveRestoreNameConflicts,
   restoredPartName,
+  restoreError,
   restoreScopeName,
   scopeHasDatabase,
   withRestoredSuffix,
@@ -139,14 +139,11 @@ function refuseIfBackupLacksScope(scope: RestoreScope, backup: Backup, world: Re
   const meant = nearestMatch(absent, [...known, ...tableNamesOf(backup)]);
   const listing = `It has the databases ${known.join(', ') || 'of an empty cluster'}. Write a table as DATABASE.TABLE.`;
   const guess = meant === undefined ? listing : `Did you mean ${meant}?`;
-  throw new DeployError({
-    code: 'E_RESTORE',
-    message:
-      omitted === undefined
-        ? `The backup ${backup.name} has no database and no table ${absent}.`
-        : `The backup ${backup.name} could not copy ${absent}: ${omitted.why.replace(/\.$/, '')}.`,
-    hint: otherBackupAdvice(world, backup, absent) ?? (omitted === undefined ? guess : 'No other backup has it.'),
-  });
+  const advice = otherBackupAdvice(world, backup, absent);
+  if (omitted === undefined)
+    throw restoreError(`The backup ${backup.name} has no database and no table ${absent}.`, advice ?? guess);
+  const message = `The backup ${backup.name} could not copy ${absent}: ${omitted.why.replace(/\.$/, '')}.`;
+  throw restoreError(message, advice ?? 'No other backup has it.');
 }
 
 const damageResults = ({ name, damaged }: Backup): ItemResult[] =>

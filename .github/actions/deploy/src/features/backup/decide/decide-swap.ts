@@ -1,8 +1,8 @@
-import { DeployError } from '../../../base/error.ts';
+import type { DeployError } from '../../../base/error.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import { restoreCommand } from './choose-backup.ts';
 import { type LiveTable, tableDigest } from './compare-table.ts';
-import { parseRestoreScope, RESTORED_SUFFIX } from './restore-plan.ts';
+import { parseRestoreScope, RESTORED_SUFFIX, restoreError } from './restore-plan.ts';
 import type { RecordedRestore } from './restore-record.ts';
 
 export interface SwapDecision {
@@ -65,4 +65,4 @@ const noSuchTableError = (what: string): DeployError =>
   notSwappedError(what, 'the cluster has no such table', 'Write a table as DATABASE.TABLE.');
 
 export const notSwappedError = (what: string, why: string, hint = 'Fix that, and run this again.'): DeployError =>
-  new DeployError({ code: 'E_RESTORE', message: `${what} was not replaced: ${why}.`, hint });
+  restoreError(`${what} was not replaced: ${why}.`, hint);

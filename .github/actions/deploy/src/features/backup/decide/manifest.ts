@@ -1,3 +1,4 @@
+import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { FrontendRow, World } from '../../../planner/world/world.ts';
 import { isUserDatabase } from '../../../remote/starrocks/databases.ts';
@@ -231,14 +232,9 @@ export const isManifestFromNewerRelease = (text: string): boolean =>
 
 /** Parses a backup's manifest. @returns null if the text is invalid or has an unknown format */
 export function parseBackupManifest(text: string): BackupManifest | null {
-  try {
-    const found = JSON.parse(text);
-    const isKnown = found?.format === 1 || (found?.format === MANIFEST_FORMAT_VERSION && Array.isArray(found.objects));
-    const isOne = isKnown && found.databases instanceof Object && Array.isArray(found.missing);
-    return isOne ? found : null;
-  } catch {
-    return null;
-  }
+  const found = parseJson(text) as BackupManifest | null | undefined;
+  const isKnown = found?.format === 1 || (found?.format === MANIFEST_FORMAT_VERSION && Array.isArray(found.objects));
+  return isKnown && found.databases instanceof Object && Array.isArray(found.missing) ? found : null;
 }
 
 /** The databases that the user chose to back up; undefined for all. */

@@ -1,3 +1,5 @@
+import { parseJson } from '#compiler/contract/read-cluster-json.ts';
+
 /** The record of one restore of a database or a table. It is written before StarRocks begins. */
 export interface RecordedRestore {
   /** `sales` or `sales.orders`. A later restore of the same thing replaces this entry. */
@@ -43,13 +45,9 @@ const KEPT_RESTORES = 200;
 export function newestRestoreRecord(texts: readonly string[], clusterId: string): RestoreRecord {
   let newest: RestoreRecord = { format: 1, cluster_id: clusterId, revision: 0, restores: [] };
   for (const text of texts) {
-    try {
-      const found = JSON.parse(text);
-      const isOwn = found.format === 1 && found.cluster_id === clusterId && Array.isArray(found.restores);
-      if (isOwn && found.revision > newest.revision) newest = found;
-    } catch {
-      // This machine has no record, and another one may.
-    }
+    const found = parseJson(text) as RestoreRecord | null | undefined;
+    const isOwn = found?.format === 1 && found.cluster_id === clusterId && Array.isArray(found.restores);
+    if (isOwn && found.revision > newest.revision) newest = found;
   }
   return newest;
 }

@@ -1,5 +1,6 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { makeProblem, type Problem } from '../../../base/error.ts';
+import { groupBy } from '../../../base/group-by.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import type { TableComparison } from './compare-table.ts';
 
@@ -20,6 +21,11 @@ const EXIT_CODES: Readonly<Record<ItemResult['kind'], 0 | 1 | 2>> = {
 export const isGoodResult = ({ kind }: ItemResult): boolean => EXIT_CODES[kind] === 0;
 
 export const isOpenResult = ({ kind }: ItemResult): boolean => EXIT_CODES[kind] === 2;
+
+/** Returns the result of a definition that needs a person. */
+export function openResult(kind: 'not-compared' | 'differs' | 'left-out', name: string, message: string): ItemResult {
+  return { item: 'definition', kind, name, message };
+}
 
 /** Returns the sentences of the results, each once, and first those that need a person. */
 export const messagesOfResults = (results: readonly ItemResult[]): string[] => [
@@ -53,30 +59,26 @@ export function resultsOfTables(
   compared: ReadonlyMap<string, TableComparison>,
   hints: { readonly lost: (name: string) => string; readonly notCompared: string },
 ): ItemResult[] {
-  const alike = new Map<string, string[]>();
   const reasonOf = ({ kind, why }: TableComparison): string => (kind === 'uncounted' ? kind : why);
-  for (const [name, one] of compared) alike.set(reasonOf(one), [...(alike.get(reasonOf(one)) ?? []), name]);
+  const alike = groupBy(compared, ([, one]) => reasonOf(one));
   return [...compared].map(([name, one]): ItemResult => {
     const { kind, why, rows } = one;
-    const all = abbreviateList(alike.get(reasonOf(one)) ?? [], 5);
     if (kind === 'verified') return { item: 'table', name, kind, rows };
+    const all = abbreviateList(alike.get(reasonOf(one))?.map(([table]) => table) ?? [], 5);
     if (kind === 'uncounted') {
       const message = `The backup has no number of rows for the partitions of ${all} that changed while it ran. Only their versions were compared.`;
       return { item: 'table', name, kind, rows, message };
     }
-    if (kind === 'not-compared')
-      return {
-        item: 'table',
-        name,
-        kind,
-        message: `${all} may differ from the backup: ${why}. ${hints.notCompared}`.trimEnd(),
-      };
-    const message = `${name} is not whole: ${why}.`;
+    if (kind === 'not-compared') {
+      const message = `${all} may differ from the backup: ${why}. ${hints.notCompared}`.trimEnd();
+      return { item: 'table', name, kind, message };
+    }
+    const hint = kind === 'lost' ? hints.lost(name) : DROPPED_SINCE_HINT;
     const problem = makeProblem({
       code: 'E_ROWS_LOST',
       step: 'restore',
-      message,
-      hint: kind === 'lost' ? hints.lost(name) : DROPPED_SINCE_HINT,
+      message: `${name} is not whole: ${why}.`,
+      hint,
     });
     return { item: 'table', name, kind, problem };
   });

@@ -1,9 +1,9 @@
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
-import { listDatabases, readExistingTables } from '../../../remote/starrocks/databases.ts';
+import { listDatabases, readDataTables, readExistingTables } from '../../../remote/starrocks/databases.ts';
 import { readGlobalVariables, setGlobalStatement } from '../../../remote/starrocks/global-variables.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
-import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
+import { openResult } from '../decide/verdict.ts';
 import {
   defaultRolesStatement,
   grantChanges,
@@ -31,7 +31,6 @@ import {
   type UnreadableDefinition,
 } from './sql-changes.ts';
 import { readTableSettings, tableSettingChanges } from './tables-and-views.ts';
-
 import { createViewSqlChange, viewLabel } from './views.ts';
 
 interface TargetCluster {
@@ -106,7 +105,7 @@ async function settingChanges({ tables }: ClusterDefinitions, { sql, backends }:
   for (const { id, name: database } of await listDatabases(sql)) {
     const wanted = new Map(tables.filter(one => one.database === database).map(one => [one.table, one]));
     if (wanted.size === 0) continue;
-    for (const table of parseDataTables(database, id, await sql.query(showTablesStatement(id)))) {
+    for (const table of await readDataTables(sql, { id, name: database })) {
       const then = wanted.get(table.table);
       if (then === undefined) continue;
       const replicas = Math.min(then.replicas, backends);
@@ -130,12 +129,6 @@ export async function describeGains(wanted: ClusterDefinitions, into: TargetClus
     ...new Set(gainSentences(gains.flat(), 'planned').values()),
     ...unread.map(({ what, why }) => `The restore cannot tell which ${what} the cluster lacks: ${why}.`),
   ];
-}
-
-type OpenKind = 'not-compared' | 'differs' | 'left-out';
-
-export function openResult(kind: OpenKind, name: string, message: string): ItemResult {
-  return { item: 'definition', kind, name, message };
 }
 
 type Outcome = ItemResult & { readonly gain?: Gain | undefined };

@@ -9,7 +9,8 @@ import {
   restoresUnderDifferentName,
   scopeHasDatabase,
 } from '../decide/restore-plan.ts';
-import { applyDefinitions, describeGains, openResult } from './apply-definitions.ts';
+import { openResult } from '../decide/verdict.ts';
+import { applyDefinitions, describeGains } from './apply-definitions.ts';
 import {
   type ClusterDefinitions,
   definitionsOfCluster,

@@ -1,6 +1,5 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
-import { roughDuration } from '../../../planner/verify/time-span.ts';
 import type { Database } from '../../../remote/starrocks/databases.ts';
 import type { BackupProgressRecord } from '../bucket/unfinished-backup.ts';
 import {
@@ -11,7 +10,6 @@ import {
   type FinishedDatabaseCopy,
   waitForNextPoll,
 } from './copy-database.ts';
-import { readPartitions } from './partitions.ts';
 
 /**
  * Runs the BACKUP jobs of several databases. All jobs are started together, so that their snapshots are of nearly the
@@ -66,7 +64,7 @@ export class BackupCopier {
     for (const copy of open) await copy.readJobRow();
     const unchangedMs = performance.now() - this.#since;
     await this.#meter.measure(this.#copies, unchangedMs);
-    const sign = [this.#meter.bytes, ...open.map(copy => copy.signOfLife)].join();
+    const sign = [this.#meter.bytes ?? 0, ...open.map(copy => copy.signOfLife)].join();
     const isStill = sign === this.#sign;
     if (!isStill) [this.#sign, this.#since] = [sign, performance.now()];
     for (const copy of open) await copy.handleJobRow(isStill ? unchangedMs : 0);
@@ -100,7 +98,8 @@ export class BackupCopier {
     const what = open.length === 1 ? open[0]?.database.name : plural(open.length, 'database');
     const uploads = open.some(copy => copy.isUploading);
     const [error] = open.flatMap(copy => copy.error ?? []);
-    const doing = uploads ? (this.#meter.text ?? 'uploading') : open[0]?.doing;
+    const { bytes } = this.#meter;
+    const doing = uploads ? `uploading${bytes === null ? '' : `, ${sizeText(bytes)} so far`}` : open[0]?.doing;
     return `backing up ${what}: ${doing}${error === undefined ? '' : `; trying again after: ${error}`}`;
   }
 }
@@ -115,12 +114,6 @@ const refusedUpload = (why: string): DeployError =>
     hint: BUCKET_ACCESS_HINT,
   });
 
-/** One measurement of an upload: how many bytes of the backup were in the bucket at one moment. */
-export interface UploadMeasurement {
-  readonly ms: number;
-  readonly bytes: number;
-}
-
 /** The number of polls between two measurements of the upload. A small upload ends before the first one. */
 const POLLS_PER_READING = 10;
 /**
@@ -128,32 +121,21 @@ const POLLS_PER_READING = 10;
  * lists the bucket, which takes a thousand requests for a million objects.
  */
 const PAUSE_FACTOR = 20;
-/** The number of measurements over which the upload rate is averaged. */
-const WINDOW = 20;
 
 /**
  * Measures upload progress in bytes by listing the bucket, because StarRocks reports only how many tablets are left.
  */
 class UploadMeter {
   readonly #to: DatabaseCopyContext;
-  /** By snapshot: its expected size, its size in the bucket, and whether it was finished when it was listed. */
-  readonly #sizes = new Map<string, { readonly expected: number; readonly bytes: number; readonly isAll: boolean }>();
-  #readings: readonly UploadMeasurement[] = [];
-  #expected = 0;
+  /** The bytes in the bucket at the last measurement; null before the first one. */
+  bytes: number | null = null;
+  /** By snapshot: its size in the bucket, and whether it was finished when it was listed. */
+  readonly #sizes = new Map<string, { readonly bytes: number; readonly isAll: boolean }>();
   #last = performance.now();
   #tookMs = 0;
 
   constructor(to: DatabaseCopyContext) {
     this.#to = to;
-  }
-
-  get bytes(): number {
-    return this.#readings.at(-1)?.bytes ?? 0;
-  }
-
-  /** The progress as text; null before the first measurement. */
-  get text(): string | null {
-    return uploadProgressText(this.#readings, this.#expected);
   }
 
   /**
@@ -167,36 +149,21 @@ class UploadMeter {
     const begun = performance.now();
     if (!copies.some(copy => copy.isUploading)) this.#last = begun;
     if (begun - this.#last < (stillMs < pace.stillMs / 2 ? restMs : Math.min(restMs, pace.stillMs / 4))) return;
-    let [bytes, expected] = [0, 0];
-    for (const copy of copies) {
-      const size = await this.#sizeOf(copy);
-      [bytes, expected] = [bytes + size.bytes, expected + (size.isAll ? size.bytes : size.expected)];
-    }
+    let bytes = 0;
+    for (const copy of copies) bytes += await this.#sizeOf(copy);
+    this.bytes = bytes;
     this.#last = performance.now();
     this.#tookMs = this.#last - begun;
-    this.#expected = expected;
-    this.#readings = [...this.#readings, { ms: this.#last, bytes }].slice(-WINDOW);
   }
 
-  async #sizeOf({ database, begun, end }: DatabaseCopy): Promise<{ bytes: number; expected: number; isAll: boolean }> {
-    if (begun === null) return { bytes: 0, expected: 0, isAll: false };
+  async #sizeOf({ begun, end }: DatabaseCopy): Promise<number> {
+    if (begun === null) return 0;
     const before = this.#sizes.get(begun.snapshot);
-    if (before?.isAll === true) return before;
-    const size = {
-      expected: before?.expected || (await this.#expectedOf(database.name, begun.tables)),
-      // A failed listing must not fail the copy.
-      bytes: (await nullOnDeployError(this.#bytesOf(begun.snapshot))) ?? before?.bytes ?? 0,
-      isAll: end !== null,
-    };
-    this.#sizes.set(begun.snapshot, size);
-    return size;
-  }
-
-  async #expectedOf(database: string, tables: readonly string[]): Promise<number> {
-    const partitions = await nullOnDeployError(readPartitions(this.#to.sql, database));
-    return tables
-      .flatMap(table => [...(partitions?.get(table)?.values() ?? [])])
-      .reduce((sum, one) => sum + one.bytes, 0);
+    if (before?.isAll === true) return before.bytes;
+    // A failed listing must not fail the copy.
+    const bytes = (await nullOnDeployError(this.#bytesOf(begun.snapshot))) ?? before?.bytes ?? 0;
+    this.#sizes.set(begun.snapshot, { bytes, isAll: end !== null });
+    return bytes;
   }
 
   async #bytesOf(snapshot: string): Promise<number> {
@@ -204,22 +171,6 @@ class UploadMeter {
     for await (const page of this.#to.bucket.snapshotObjects(snapshot)) for (const { size } of page) bytes += size;
     return bytes;
   }
-}
-
-/**
- * Returns text such as `1.2 TB of about 5.0 TB, 240 MB/s, 5 h to go`; null without a reading.
- * @param expected bytes according to the BEs' last reports; the bucket may already have more
- */
-export function uploadProgressText(readings: readonly UploadMeasurement[], expected: number): string | null {
-  const [first, last] = [readings[0], readings.at(-1)];
-  if (first === undefined || last === undefined) return null;
-  const left = expected - last.bytes;
-  const perSecond = last.bytes > first.bytes ? (1000 * (last.bytes - first.bytes)) / (last.ms - first.ms) : 0;
-  return [
-    `${sizeText(last.bytes)}${left > 0 ? ` of about ${sizeText(expected)}` : ''}`,
-    ...(perSecond > 0 ? [`${sizeText(perSecond)}/s`] : []),
-    ...(perSecond > 0 && left > 0 ? [`${roughDuration(left / perSecond)} to go`] : []),
-  ].join(', ');
 }
 
 function sizeText(bytes: number): string {

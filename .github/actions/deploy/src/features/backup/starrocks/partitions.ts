@@ -1,7 +1,7 @@
-import { parseStarRocksByteSize } from '../../../planner/world/gates.ts';
-import { listDatabases } from '../../../remote/starrocks/databases.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { listDatabases, readDataTables } from '../../../remote/starrocks/databases.ts';
 import { sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
-import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
+import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import {
   EMPTY_PARTITION_VERSION,
@@ -17,15 +17,7 @@ import type { TableSchema } from '../decide/manifest.ts';
 import { isSqlRefusal, sqlRefusalReason } from '../definitions/sql-changes.ts';
 import { type BackupSql, isTooSlow, queryWithinTimeLimit, resultOrSqlFailure } from './backup-sql.ts';
 
-interface Partition extends PartitionVersion {
-  /** The size of one replica as the BEs reported it: 0 for some minutes after the first load. */
-  readonly bytes: number;
-  /** The time of its version. */
-  readonly written: string;
-}
-
-/** The partitions of a database, by table name and then by partition name. */
-export type PartitionsByTable = ReadonlyMap<string, ReadonlyMap<string, Partition>>;
+type Partitions = LiveTable['partitions'];
 
 /** The name of the placeholder partition, always empty, that StarRocks adds to a table with expression partitioning. */
 export const PLACEHOLDER_PARTITION_NAME = '$shadow_automatic_partition';
@@ -45,37 +37,30 @@ export const combineSubPartitionVersions = (parts: readonly SubPartition[]): Par
 });
 
 /**
- * Returns the partitions of a database, without temporary ones. The query has no ORDER BY, with which it fails on an FE
- * of 3.5 over BEs of 4.x.
+ * Returns the partitions of a database by table, without temporary ones. The query has no ORDER BY, with which it fails
+ * on an FE of 3.5 over BEs of 4.x.
  * @throws SqlFailure
  */
-export async function readPartitions(sql: BackupSql, database: string): Promise<PartitionsByTable> {
+export async function readPartitions(sql: BackupSql, database: string): Promise<ReadonlyMap<string, Partitions>> {
   const rows = await sql.query(
     `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, VISIBLE_VERSION_TIME, DATA_SIZE, REPLICATION_NUM, IS_TEMP FROM information_schema.partitions_meta WHERE DB_NAME = ${sqlLiteral(database)}`,
   );
-  const found = new Map<string, Map<string, Partition>>();
-  const partsByName = new Map<string, SubPartition[]>();
-  for (const row of rows.toSorted((a, b) => Number(a['PARTITION_ID']) - Number(b['PARTITION_ID']))) {
-    const { TABLE_NAME: table = '', PARTITION_NAME: name = '', VISIBLE_VERSION_TIME: time = '' } = row;
-    if (row['IS_TEMP'] === '1' || name === PLACEHOLDER_PARTITION_NAME) continue;
-    const [key, partitions] = [sqlName(table, name), found.get(table) ?? new Map<string, Partition>()];
-    const part = { id: Number(row['PARTITION_ID']), version: Number(row['VISIBLE_VERSION']) };
-    const parts = [...(partsByName.get(key) ?? []), part];
-    const { bytes = 0, written = '' } = partitions.get(name) ?? {};
-    partsByName.set(key, parts);
-    found.set(table, partitions);
-    partitions.set(name, {
-      ...combineSubPartitionVersions(parts),
-      bytes: bytes + bytesIn(row['DATA_SIZE'] ?? '') / (Number(row['REPLICATION_NUM']) || 1),
-      written: time > written ? time : written,
-    });
-  }
-  return found;
+  const kept = rows
+    .filter(row => row['IS_TEMP'] !== '1' && row['PARTITION_NAME'] !== PLACEHOLDER_PARTITION_NAME)
+    .toSorted((a, b) => Number(a['PARTITION_ID']) - Number(b['PARTITION_ID']));
+  const tables = groupBy(kept, row => row['TABLE_NAME'] ?? '');
+  return new Map([...tables].map(([table, own]) => [table, partitionsIn(own)]));
 }
 
-/** Parses a size. StarRocks 4.1 shows a plain number, and 3.5 a number with a unit. */
-const bytesIn = (size: string): number =>
-  /^\d+$/.test(size) ? Number(size) : (parseStarRocksByteSize(size.toUpperCase()) ?? 0);
+/** @param rows the rows of one table, one for each sub-partition */
+const partitionsIn = (rows: readonly SqlRow[]): Partitions =>
+  new Map(
+    [...groupBy(rows, row => row['PARTITION_NAME'] ?? '')].map(([name, own]) => {
+      const parts = own.map(row => ({ id: Number(row['PARTITION_ID']), version: Number(row['VISIBLE_VERSION']) }));
+      const times = own.map(row => row['VISIBLE_VERSION_TIME'] ?? '');
+      return [name, { ...combineSubPartitionVersions(parts), written: times.toSorted().at(-1) ?? '' }];
+    }),
+  );
 
 /** Returns a table's columns with their types. @throws SqlFailure */
 export async function readColumnTypes(sql: BackupSql, database: string, table: string): Promise<Map<string, string>> {
@@ -89,15 +74,11 @@ async function readTableIdsAndSchemas(
   database: string,
   names: readonly string[],
 ): Promise<Omit<LiveTable, 'partitions'>[]> {
-  const databaseId = (await listDatabases(sql)).find(({ name }) => name === database)?.id;
-  if (databaseId === undefined) return [];
+  const there = (await listDatabases(sql)).find(({ name }) => name === database);
+  if (there === undefined) return [];
   const wanted = new Set(names);
   const found: Omit<LiveTable, 'partitions'>[] = [];
-  for (const { table: name, path } of parseDataTables(
-    database,
-    databaseId,
-    await sql.query(showTablesStatement(databaseId)),
-  )) {
+  for (const { table: name, path } of await readDataTables(sql, there)) {
     if (!wanted.has(name)) continue;
     // Leave out the lengths of types, which releases show in different ways.
     const columns = [...(await readColumnTypes(sql, database, name))].map(([column, type]) => [

@@ -1,7 +1,6 @@
 import { DeployError } from '../../../base/error.ts';
-import type { Database } from '../../../remote/starrocks/databases.ts';
+import { type Database, readDataTables } from '../../../remote/starrocks/databases.ts';
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
-import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../decide/decide-backup.ts';
@@ -118,10 +117,8 @@ export async function lastBackupJob(sql: BackupSql, { name }: Pick<Database, 'na
 }
 
 /** Returns the tables that hold data, without materialized views: those rebuild their own data. */
-export const readDataTableNames = async (sql: BackupSql, { name, id }: Database): Promise<string[]> =>
-  parseDataTables(name, id, await sql.query(showTablesStatement(id)))
-    .filter(({ materialized }) => !materialized)
-    .map(({ table }) => table);
+export const readDataTableNames = async (sql: BackupSql, database: Database): Promise<string[]> =>
+  (await readDataTables(sql, database)).filter(({ materialized }) => !materialized).map(({ table }) => table);
 
 /** Tables that a snapshot must not hold. */
 export interface ExcludedTables {
