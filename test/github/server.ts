@@ -19,6 +19,13 @@ export interface StoredIssue {
   pull_request?: { url: string };
 }
 
+export interface StoredRun {
+  /** Such as `deploy.yml`. */
+  readonly workflow: string;
+  readonly head_sha: string;
+  readonly conclusion: 'success' | 'failure' | null;
+}
+
 const BOT = { login: 'github-actions[bot]', type: 'Bot' };
 /** GitHub's own limit; longer bodies are refused as a whole. */
 const BODY_LIMIT = 65_536;
@@ -52,8 +59,8 @@ export class GitHubServer {
   readonly heads = new Map<number, string>();
   /** Commit at the head of main. */
   main: () => string | null = () => null;
-  /** Commit of the last successful run of `deploy.yml` on main. */
-  deployed: () => string | null = () => null;
+  /** The runs of workflows on main, the oldest first. */
+  runs: StoredRun[] = [];
   /** Questions of any kind. */
   requests = 0;
   readonly #server: Server;
@@ -132,10 +139,8 @@ export class GitHubServer {
     if (sha !== undefined) return { status: 200, value: { head: { sha } } };
     const main = path === 'git/ref/heads/main' ? this.main() : null;
     if (main !== null) return { status: 200, value: { ref: 'refs/heads/main', object: { type: 'commit', sha: main } } };
-    if (path === 'actions/workflows/deploy.yml/runs' && url.search === '?branch=main&status=success&per_page=1') {
-      const sha = this.deployed();
-      return { status: 200, value: { workflow_runs: sha === null ? [] : [{ head_sha: sha }] } };
-    }
+    const workflow = /^actions\/workflows\/([^/]+)\/runs$/.exec(path)?.[1];
+    if (workflow !== undefined) return { status: 200, value: { workflow_runs: this.#runsOf(workflow, url) } };
     const labels = /^issues\/(\d+)\/labels$/.exec(path);
     if (labels !== null) return this.#label(Number(labels[1]), body);
     if (path === 'issues') return this.#issues(method, url, body);
@@ -146,6 +151,15 @@ export class GitHubServer {
         body,
       );
     return { status: 404, value: { message: 'Not Found' } };
+  }
+
+  #runsOf(workflow: string, { searchParams }: URL) {
+    const status = searchParams.get('status');
+    return this.runs
+      .map((run, id) => ({ ...run, id }))
+      .filter(run => run.workflow === workflow && (status === null || run.conclusion === status))
+      .toReversed()
+      .slice(0, Number(searchParams.get('per_page') ?? 30));
   }
 
   #latest() {

@@ -387,8 +387,7 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
 `;
 
     it('has a plan, a deploy and an issue of its own, and the first one is left alone', async () => {
-      const deployed = repository.main;
-      api.deployed = () => deployed;
+      api.runs.push({ workflow: 'deploy.yml', head_sha: repository.main, conclusion: 'success' });
       await repository.trying(
         () => repository.compile(staging, 'clusters/staging'),
         async () => {

@@ -18,8 +18,7 @@ beforeEach(async () => {
   git('init', '-q', '-b', 'main');
   commit('cluster.yaml', 'clusters/staging/cluster.yaml', 'clusters/staging-eu/cluster.yaml');
   api = await GitHubServer.start();
-  const head = git('rev-parse', 'HEAD');
-  api.deployed = () => head;
+  ran('success');
 });
 
 afterEach(async () => {
@@ -29,6 +28,9 @@ afterEach(async () => {
 });
 
 const git = (...args: string[]) => gitIn(folder, ...args);
+
+const ran = (conclusion: 'success' | 'failure', head_sha = git('rev-parse', 'HEAD')) =>
+  api.runs.push({ workflow: 'deploy.yml', head_sha, conclusion });
 
 function commit(...files: string[]): void {
   for (const file of files) {
@@ -64,10 +66,37 @@ describe('a deploy visits', () => {
     expect(await touched()).toEqual(['', 'staging']);
   });
 
+  it('the cluster of a failed deploy after its revert, although the files are as before', async () => {
+    commit('clusters/staging/cluster.yaml');
+    ran('failure');
+    git('revert', '--no-edit', '--no-gpg-sign', 'HEAD');
+    expect(await touched()).toEqual(['staging']);
+    ran('success');
+    commit('README.md');
+    expect(await touched()).toEqual([]);
+  });
+
+  it('all, if a force push has taken the commit of a failed deploy away', async () => {
+    commit('clusters/staging/cluster.yaml');
+    ran('failure');
+    git('reset', '-q', '--hard', 'HEAD~1');
+    expect(await touched()).toEqual(ALL);
+  });
+
+  it('not those that only main had changed beside a merged branch', async () => {
+    git('branch', 'side');
+    commit('cluster.yaml');
+    ran('success');
+    git('checkout', '-q', 'side');
+    commit('clusters/staging/cluster.yaml');
+    git('checkout', '-q', 'main');
+    git('merge', '-q', '--no-gpg-sign', '-m', 'a merge', 'side');
+    expect(await touched()).toEqual(['staging']);
+  });
+
   it('the old and the new cluster of a file that moved', async () => {
     commit('clusters/staging/generated/host');
-    const head = git('rev-parse', 'HEAD');
-    api.deployed = () => head;
+    ran('success');
     mkdirSync('clusters/staging-eu/generated');
     renameSync('clusters/staging/generated/host', 'clusters/staging-eu/generated/host');
     commit();
@@ -81,9 +110,9 @@ describe('a deploy visits', () => {
 
   it('all, if somebody starts it by hand, or nobody knows what was deployed', async () => {
     expect(await touched({ GITHUB_EVENT_NAME: 'workflow_dispatch' })).toEqual(ALL);
-    api.deployed = () => null;
+    api.runs = [];
     expect(await touched()).toEqual(ALL);
-    api.deployed = () => '0123456789012345678901234567890123456789';
+    ran('success', '0123456789012345678901234567890123456789');
     expect(await touched()).toEqual(ALL);
     api.instead.push({ status: 403, value: { message: 'Resource not accessible by integration' } });
     expect(await touched()).toEqual(ALL);
@@ -92,8 +121,7 @@ describe('a deploy visits', () => {
   it('the only cluster of a repository at every push', async () => {
     git('rm', '-r', '-q', 'clusters');
     commit('README.md');
-    const head = git('rev-parse', 'HEAD');
-    api.deployed = () => head;
+    ran('success');
     expect(await touched()).toEqual(['']);
   });
 });

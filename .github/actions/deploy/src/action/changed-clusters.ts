@@ -5,6 +5,7 @@ import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { nullOnDeployError } from '../base/error.ts';
 import { runProgram } from '../base/run-program.ts';
 import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
+import { fetchWorkflowRuns } from '../remote/github/workflow-runs.ts';
 
 /**
  * Returns the clusters whose files have changed since the last successful run of this workflow. So a later run picks up
@@ -18,8 +19,8 @@ export async function clustersChangedSinceLastSuccess(
   env: ProcessEnvironment,
 ): Promise<readonly ClusterLocation[]> {
   if (all.length < 2 || env['GITHUB_EVENT_NAME'] !== 'push') return all;
-  const base = await lastSuccess(token, env);
-  const paths = base === null ? null : await changedSince(base);
+  const commits = await commitsSinceLastSuccess(token, env);
+  const paths = commits === null ? null : await pathsChangedSince(commits);
   return paths === null ? all : all.filter(cluster => paths.some(path => changedFileAffectsCluster(path, cluster)));
 }
 
@@ -44,26 +45,28 @@ export function hasBackupConfigured({ generated }: Pick<ClusterLocation, 'genera
   return cluster === null || cluster.backup !== undefined;
 }
 
-async function lastSuccess(token: string | null, env: ProcessEnvironment): Promise<string | null> {
+/** Returns the commits of this workflow's runs, from the newest back to the last successful one; null if unknown. */
+async function commitsSinceLastSuccess(token: string | null, env: ProcessEnvironment): Promise<string[] | null> {
   const { GITHUB_REPOSITORY: repository, GITHUB_WORKFLOW_REF: workflow } = env;
   if (token === null || repository === undefined || workflow === undefined) return null;
   // GITHUB_WORKFLOW_REF looks like `acme/infra/.github/workflows/deploy.yml@refs/heads/main`.
   const file = basename(workflow.split('@')[0] ?? '');
-  const path = `actions/workflows/${file}/runs?branch=main&status=success&per_page=1`;
-  const answer = await nullOnDeployError(
-    createGitHubClient({ token, repository, api: gitHubApiUrl(env) }).get<Runs>(path),
-  );
-  return answer?.workflow_runs[0]?.head_sha ?? null;
+  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  const runs = (await nullOnDeployError(fetchWorkflowRuns(github, file))) ?? [];
+  const at = runs.findIndex(({ conclusion }) => conclusion === 'success');
+  return at === -1 ? null : runs.slice(0, at + 1).map(({ head_sha }) => head_sha);
 }
 
-interface Runs {
-  readonly workflow_runs: readonly { readonly head_sha: string }[];
-}
-
-/** Returns the paths that differ between a commit and this checkout; null if the clone does not have that commit. */
-async function changedSince(commit: string): Promise<string[] | null> {
+/**
+ * Returns the paths that any commit has changed since the last of `commits`. A comparison of both ends would miss the
+ * revert of a change that was deployed in part.
+ * @returns null if main no longer has all `commits`, as after a force push
+ */
+async function pathsChangedSince(commits: readonly string[]): Promise<string[] | null> {
+  const lost = await runProgram('git', ['rev-list', '-1', ...commits, '^HEAD', '--']);
+  if (lost.exitCode !== 0 || lost.stdout !== '') return null;
   // `--no-renames` lists both paths of a moved file, because the cluster in its old folder has changed too.
-  const args = ['diff', '--name-only', '--no-renames', '-z', commit, 'HEAD', '--'];
-  const { exitCode, stdout } = await runProgram('git', args);
+  const format = ['--format=', '--name-only', '--no-renames', '--diff-merges=first-parent', '-z'];
+  const { exitCode, stdout } = await runProgram('git', ['log', ...format, `${commits.at(-1)}..HEAD`, '--']);
   return exitCode === 0 ? stdout.split('\0').filter(path => path !== '') : null;
 }
