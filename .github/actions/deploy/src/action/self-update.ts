@@ -13,6 +13,7 @@ import {
 import { reviewChangesSinceCommit } from '../remote/repository/compare-commits.ts';
 import { repositoryClusters } from '../remote/repository/repository-clusters.ts';
 import { selfUpdatePullRequestBody, selfUpdatePullRequestTitle } from '../report/self-update-pull-request.ts';
+import { annotateJob } from './job.ts';
 
 const BRANCH = 'starrocks-ha/update';
 
@@ -33,6 +34,12 @@ export async function openSelfUpdatePullRequest(
   const found = await prepareUpdate(from, { ...env, GITHUB_TOKEN: token });
   if (found === null) return 'This repository has the newest release already.';
   try {
+    const outdated = found.from === found.to ? found.plan.byHand.map(({ path }) => path) : [];
+    if (outdated.length > 0) {
+      const message = `These workflows are older than the program: ${outdated.join(', ')}. Run \`npm run update\`.`;
+      annotateJob([{ level: 'warning', title: 'Old workflows', message }]);
+      return message;
+    }
     const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
     const last = await lastPullRequest(github, repository.split('/')[0] ?? '', BRANCH);
     const title = selfUpdatePullRequestTitle(found.to);

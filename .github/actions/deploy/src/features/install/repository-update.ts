@@ -14,6 +14,7 @@ import { PACKAGE_JSON } from './owner-files.ts';
 import { PROGRAM_PATH, SCHEMA_PATH, UPDATE_SOURCE_FILE_PATH, updateSourceFileText } from './program-files.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 import type { ProgramRelease, TextsByPath } from './release.ts';
+import { isAsReleased } from './template.ts';
 
 export interface PreparedUpdate {
   readonly from: string;
@@ -198,11 +199,13 @@ export function planUpdate(
   const write = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
   const byHand: ManualWorkflowChange[] = [];
   for (const [path, to] of Object.entries(next.workflows)) {
-    const from = old.workflows[path] ?? '';
+    const text = there.get(path) ?? '';
+    // The weekly pull request cannot write workflows, so they may be older than the program.
+    const from = isAsReleased(path, text) ? text : (old.workflows[path] ?? '');
     if (from === to || there.get(path) === to) continue;
     // Do not bring back a workflow that the user has deleted.
     if (from !== '' && !there.has(path)) continue;
-    if (mayWriteWorkflows && (there.get(path) ?? '') === from) write.set(path, to);
+    if (mayWriteWorkflows && text === from) write.set(path, to);
     else byHand.push({ path, from, to });
   }
   const ofProgram = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);

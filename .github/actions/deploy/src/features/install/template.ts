@@ -39,6 +39,10 @@ const FILES: Readonly<Record<string, string>> = released.files;
 const digestOf = (text: string): string =>
   createHash('sha256').update(text.replaceAll('\r\n', '\n')).digest('base64url').slice(0, 22);
 
+/** Whether a file is exactly as one of the earlier releases had it. */
+export const isAsReleased = (path: string, text: string): boolean =>
+  (FILES[path] ?? '').split(' ').includes(digestOf(text));
+
 const chaptersOf = (readme: string): string[] => readme.replaceAll('\r\n', '\n').split(/^(?=## )/m);
 
 /**
@@ -53,7 +57,7 @@ export function createTemplateFileMatcher(copied: InitialTemplateCommit | null):
   return {
     isUnchanged: (path, text) =>
       !STAYS.test(path) &&
-      (copied?.unchanged.has(path) === true || (FILES[path] ?? '').split(' ').includes(digestOf(text))),
+      (copied?.unchanged.has(path) === true || isAsReleased(path, text)),
     hasPath: path => !STAYS.test(path) && (path in FILES || copied?.all.has(path) === true),
     manifests: copied === null ? released.manifests : [copied.manifest, ...released.manifests],
     ownChapters: readme => {
