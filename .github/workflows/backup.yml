@@ -59,6 +59,7 @@ jobs:
       group: starrocks${{ matrix.cluster && format('-{0}', matrix.cluster) }}-backup
       cancel-in-progress: false
     permissions:
+      actions: read
       contents: read
     outputs:
       changed: ${{ steps.backup.outputs.changed }}
@@ -75,6 +76,7 @@ jobs:
         uses: ./.github/actions/deploy # zizmor: ignore[self-repository] Enterprise Server and act know no other form
         with:
           mode: backup
+          skip-until-set-up: true
           cluster-name: ${{ matrix.cluster }}
           ssh-key: ${{ secrets.SSH_PRIVATE_KEY }}
           ssh-passphrase: ${{ secrets.SSH_PASSPHRASE }}
@@ -82,3 +84,7 @@ jobs:
         env:
           BACKUP_ACCESS_KEY: ${{ secrets.BACKUP_ACCESS_KEY }}
           BACKUP_SECRET_KEY: ${{ secrets.BACKUP_SECRET_KEY }}
+      # Later runs look for this step by its name, to tell a key that was never set from one that is lost.
+      - name: Not set up yet
+        if: steps.backup.outputs.not-set-up == 'true'
+        run: echo 'The summary has the steps that are missing.'

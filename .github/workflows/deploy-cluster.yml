@@ -22,6 +22,7 @@ jobs:
     timeout-minutes: 20
     environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"{0}","deployment":false}}' || '{{"name":"{0}"}}', inputs.environment)) }}
     permissions:
+      actions: read
       contents: read
     outputs:
       changed: ${{ steps.plan.outputs.changed }}
@@ -37,10 +38,15 @@ jobs:
         uses: ./.github/actions/deploy # zizmor: ignore[self-repository] Enterprise Server and act know no other form
         with:
           mode: plan
+          skip-until-set-up: true
           cluster-name: ${{ inputs.cluster }}
           ssh-key: ${{ secrets.SSH_PRIVATE_KEY }}
           ssh-passphrase: ${{ secrets.SSH_PASSPHRASE }}
           starrocks-password: ${{ secrets.STARROCKS_PASSWORD }}
+      # Later runs look for this step by its name, to tell a key that was never set from one that is lost.
+      - name: Not set up yet
+        if: steps.plan.outputs.not-set-up == 'true'
+        run: echo 'The summary has the steps that are missing.'
   # In a job of its own that holds no concurrency group: a run that waits for a person must not hold up the others.
   approve:
     needs: plan

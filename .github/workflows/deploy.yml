@@ -36,6 +36,7 @@ jobs:
       matrix:
         cluster: ${{ fromJSON(needs.clusters.outputs.clusters) }}
     permissions:
+      actions: read
       contents: read
     uses: ./.github/workflows/deploy-cluster.yml # zizmor: ignore[self-repository] Enterprise Server and act know no other form
     with:

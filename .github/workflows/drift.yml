@@ -40,6 +40,7 @@ jobs:
       group: starrocks${{ matrix.cluster && format('-{0}', matrix.cluster) }}-drift
       cancel-in-progress: false
     permissions:
+      actions: read
       contents: read
       issues: write
     outputs:
@@ -55,6 +56,7 @@ jobs:
         uses: ./.github/actions/deploy # zizmor: ignore[self-repository] Enterprise Server and act know no other form
         with:
           mode: drift
+          skip-until-set-up: true
           cluster-name: ${{ matrix.cluster }}
           ssh-key: ${{ secrets.SSH_PRIVATE_KEY }}
           ssh-passphrase: ${{ secrets.SSH_PASSPHRASE }}
@@ -62,3 +64,7 @@ jobs:
         env:
           BACKUP_ACCESS_KEY: ${{ secrets.BACKUP_ACCESS_KEY }}
           BACKUP_SECRET_KEY: ${{ secrets.BACKUP_SECRET_KEY }}
+      # Later runs look for this step by its name, to tell a key that was never set from one that is lost.
+      - name: Not set up yet
+        if: steps.drift.outputs.not-set-up == 'true'
+        run: echo 'The summary has the steps that are missing.'

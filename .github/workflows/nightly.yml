@@ -7,9 +7,24 @@ on:
   workflow_call:
 permissions: {}
 jobs:
+  scope:
+    runs-on: ${{ vars.STARROCKS_PULL_REQUEST_RUNNER || 'ubuntu-24.04' }}
+    timeout-minutes: 5
+    permissions:
+      contents: read
+    outputs:
+      all: ${{ steps.scope.outputs.all }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - id: scope
+        run: node .ci/scope.mjs
+
   all:
-    # A repository that was made from this template has a cluster to look after, and not this project.
-    if: github.event.repository.is_template
+    needs: scope
+    if: needs.scope.outputs.all == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     permissions:
@@ -26,7 +41,8 @@ jobs:
       - run: bash .ci/in-debian --all
 
   starrocks:
-    if: github.event.repository.is_template
+    needs: scope
+    if: needs.scope.outputs.all == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     permissions:
@@ -61,7 +77,8 @@ jobs:
           SHARD: ${{ matrix.shard }}
 
   images:
-    if: github.event.repository.is_template
+    needs: scope
+    if: needs.scope.outputs.all == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

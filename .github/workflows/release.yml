@@ -6,16 +6,30 @@ on:
     tags: ['v*']
 permissions: {}
 jobs:
+  scope:
+    runs-on: ${{ vars.STARROCKS_PULL_REQUEST_RUNNER || 'ubuntu-24.04' }}
+    timeout-minutes: 5
+    permissions:
+      contents: read
+    outputs:
+      all: ${{ steps.scope.outputs.all }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - id: scope
+        run: node .ci/scope.mjs
+
   nightly:
-    # A repository that was made from this template has tags of its own.
-    if: github.event.repository.is_template
+    needs: scope
+    if: needs.scope.outputs.all == 'true'
     permissions:
       contents: read
     uses: ./.github/workflows/nightly.yml # zizmor: ignore[self-repository] Enterprise Server and act know no other form
 
   release:
     needs: nightly
-    if: github.event.repository.is_template
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:

@@ -24,6 +24,13 @@ export interface StoredRun {
   readonly workflow: string;
   readonly head_sha: string;
   readonly conclusion: 'success' | 'failure' | null;
+  readonly jobs?: readonly StoredJob[];
+}
+
+export interface StoredJob {
+  readonly name: string;
+  readonly conclusion: string;
+  readonly steps: readonly { readonly name: string; readonly conclusion: string }[];
 }
 
 const BOT = { login: 'github-actions[bot]', type: 'Bot' };
@@ -61,6 +68,8 @@ export class GitHubServer {
   main: () => string | null = () => null;
   /** The runs of workflows on main, the oldest first. */
   runs: StoredRun[] = [];
+  /** The environments of the repository, by name. */
+  readonly environments = new Map<string, object>();
   /** Questions of any kind. */
   requests = 0;
   readonly #server: Server;
@@ -141,6 +150,10 @@ export class GitHubServer {
     if (main !== null) return { status: 200, value: { ref: 'refs/heads/main', object: { type: 'commit', sha: main } } };
     const workflow = /^actions\/workflows\/([^/]+)\/runs$/.exec(path)?.[1];
     if (workflow !== undefined) return { status: 200, value: { workflow_runs: this.#runsOf(workflow, url) } };
+    const run = this.runs[Number(/^actions\/runs\/(\d+)\/jobs$/.exec(path)?.[1])];
+    if (run !== undefined) return { status: 200, value: { jobs: run.jobs ?? [] } };
+    const environment = this.environments.get(/^environments\/([^/]+)$/.exec(path)?.[1] ?? '');
+    if (environment !== undefined) return { status: 200, value: environment };
     const labels = /^issues\/(\d+)\/labels$/.exec(path);
     if (labels !== null) return this.#label(Number(labels[1]), body);
     if (path === 'issues') return this.#issues(method, url, body);

@@ -16,6 +16,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
+import type { GitHubServer, StoredJob } from '../github/server.ts';
 import { processTable, type RunningProcess } from '../process-table.ts';
 import { program } from '../program.ts';
 import { removeFolder } from '../remove-folder.ts';
@@ -110,47 +111,77 @@ export interface Ran {
   readonly outputs: Readonly<Record<string, string>>;
 }
 
+/** How a repository begins: as a push of this project, with **Use this template**, with `init`, or with only the program. */
+type Start = 'project' | 'template' | 'init' | 'without a cluster';
+
+const SOURCES = '.github/actions/deploy/src';
+const READ_BY_WORKFLOWS = [
+  'compiler/compile.ts',
+  `${SOURCES}/remote/repository/sample-machines.json`,
+  `${SOURCES}/features/install/released-files.json`,
+];
+
+/** The cluster.yaml of this project, from the README: the file itself may describe somebody's real machines. */
+export const sampleClusterYaml = (): string => /```yaml\n(.*?)```/s.exec(readFileSync('README.md', 'utf8'))?.[1] ?? '';
+
 /** A repository with our workflows, its bare origin, and a runner. */
 export class Repository {
   readonly folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-act-'));
   readonly clone = join(this.folder, 'clone');
   readonly origin = join(this.folder, 'origin.git');
   readonly #secretFile = join(this.folder, 'secrets.yml');
-  readonly #api: string;
+  readonly #api: GitHubServer;
   #running: ChildProcess | undefined;
   /** Is asked when a run begins to wait for an approval, and returns whether it gets one. */
   reviewer: () => Promise<boolean> = async () => true;
 
   /** @param secrets by name, for the jobs that use them; never on a command line */
-  constructor(api: string, secrets: Readonly<Record<string, string>>) {
+  constructor(api: GitHubServer, secrets: Readonly<Record<string, string>>, start: Start = 'without a cluster') {
     this.#api = api;
-    execFileSync('git', ['clone', '-q', resolve('.'), this.clone], { stdio: 'ignore' });
-    // Today's workflows and program, whether or not they are committed.
-    for (const path of ['.ci', '.github/workflows', '.github/actions/deploy/action.yml'])
-      cpSync(path, join(this.clone, path), { recursive: true });
-    cpSync(program()[0] ?? '', join(this.clone, '.github/actions/deploy/dist/index.cjs'));
     for (const [action, text] of Object.entries(STAND_INS)) {
       mkdirSync(this.#standIn(action), { recursive: true });
       writeFileSync(join(this.#standIn(action), 'action.yml'), text);
     }
     writeFileSync(join(this.folder, 'drain.cjs'), DRAIN_NODE);
     writeFileSync(join(this.folder, 'drain.sh'), DRAIN_BASH + AWAIT_REVIEWER);
-    // act would show its environment to every step, and its command line to every process, so use a file.
-    writeFileSync(this.#secretFile, JSON.stringify({ GITHUB_TOKEN, ...secrets }), {
-      mode: 0o600,
-    });
+    this.setSecrets(secrets);
+    if (start === 'init') this.#init();
+    else this.#copyProject(start);
     this.git('config', 'user.name', 'Ada');
+    this.git('config', 'user.email', start === 'template' ? 'noreply@github.com' : 'ada@example.org');
+    this.commit('Initial commit');
     this.git('config', 'user.email', 'ada@example.org');
-    // Without this project's history, which each job would fetch.
-    this.git('checkout', '-q', '--orphan', 'anew');
-    // The machines of the sample cluster do not exist. No job needs the sources, and each would check them out.
-    for (const name of ['generated', 'cluster.yaml', 'compiler', 'test', '.github/actions/deploy/src'])
-      rmSync(join(this.clone, name), { recursive: true });
-    this.commit('an empty start');
     this.git('branch', '-M', 'main');
     const single = ['--single-branch', '--branch=main'];
     execFileSync('git', ['clone', '-q', '--bare', ...single, `file://${this.clone}`, this.origin], { stdio: 'ignore' });
-    this.git('remote', 'set-url', 'origin', this.origin);
+    this.git('config', 'remote.origin.url', this.origin);
+    api.main = () => this.main;
+  }
+
+  #init(): void {
+    const words = ['init', this.clone, '--name', 'lab', '--hosts', '192.0.2.1,192.0.2.2,192.0.2.3'];
+    execFileSync(process.execPath, [...program(), ...words], { stdio: 'pipe' });
+    this.git('init', '-q');
+  }
+
+  #copyProject(start: Start): void {
+    execFileSync('git', ['clone', '-q', resolve('.'), this.clone], { stdio: 'ignore' });
+    // Without this project's history, which each job would fetch.
+    if (start !== 'project') this.git('checkout', '-q', '--orphan', 'anew');
+    // No job needs the sources, and each would check them out.
+    for (const name of ['generated', 'cluster.yaml', 'compiler', 'test', SOURCES])
+      rmSync(join(this.clone, name), { recursive: true });
+    // Today's workflows and program, whether or not they are committed.
+    for (const path of ['.ci', '.github/workflows', '.github/actions/deploy/action.yml', ...READ_BY_WORKFLOWS])
+      cpSync(path, join(this.clone, path), { recursive: true });
+    cpSync(program()[0] ?? '', join(this.clone, '.github/actions/deploy/dist/index.cjs'));
+    // Its machines do not exist, so a repository with this file must have no key.
+    if (start !== 'without a cluster') this.compile(sampleClusterYaml());
+  }
+
+  setSecrets(secrets: Readonly<Record<string, string>>): void {
+    // act would show its environment to every step, and its command line to every process, so use a file.
+    writeFileSync(this.#secretFile, JSON.stringify({ GITHUB_TOKEN, ...secrets }), { mode: 0o600 });
   }
 
   git(...args: string[]): string {
@@ -301,7 +332,7 @@ export class Repository {
       '--env',
       'GITHUB_REPOSITORY=acme/infra',
       '--env',
-      `GITHUB_API_URL=${this.#api}`,
+      `GITHUB_API_URL=${this.#api.url}`,
       '--actor',
       'ada',
       '--env',
@@ -315,6 +346,7 @@ export class Repository {
         `${pin}=${this.#standIn(pin.split('@')[0] ?? '')}`,
       ]),
     ];
+    const head_sha = this.main;
     const child = spawn(join(tools, 'act'), args, {
       cwd: this.clone,
       env: {
@@ -348,6 +380,9 @@ export class Repository {
     await review;
     rmSync(answer, { force: true });
     rmSync(join(this.folder, 'before-checkout'), { force: true });
+    const jobs = jobsAsGitHubListsThem(lines);
+    const conclusion = jobs.every(job => job.conclusion === 'success') ? 'success' : 'failure';
+    if (jobs.length > 0) this.#api.runs.push({ workflow, head_sha, conclusion, jobs });
     return ran(
       lines,
       this.#files(workflow).flatMap(file => idsOf(parse(file))),
@@ -442,6 +477,22 @@ function ran(lines: readonly string[], all: readonly string[]): Ran {
     if (!Object.keys(jobs).some(name => name.split(' ')[0] === job)) jobs[job] = 'skipped';
   }
   return { jobs, log: log.join('\n'), summaries, annotations, outputs };
+}
+
+function jobsAsGitHubListsThem(lines: readonly string[]): StoredJob[] {
+  const jobs = new Map<string, StoredJob>();
+  for (const said of lines.map(parsed)) {
+    if (said?.['job'] === undefined || said['jobResult'] === 'skipped') continue;
+    // `staging-2/deploy cluster/plan` for a job of a called workflow, and otherwise `drift/drift staging-2`.
+    const [caller, ...rest] = String(said['job'])
+      .split('/')
+      .map(part => part.trim().replace(/ ?-\d+$/, ''));
+    const name = rest.length > 1 ? `${caller} / ${rest.at(-1)}` : rest.join();
+    const { steps = [], conclusion = 'unfinished' } = jobs.get(name) ?? {};
+    const step = said['stepResult'] ? [{ name: String(said['step']), conclusion: String(said['stepResult']) }] : [];
+    jobs.set(name, { name, conclusion: String(said['jobResult'] ?? conclusion), steps: [...steps, ...step] });
+  }
+  return [...jobs.values()];
 }
 
 /** Returns the jobs of a workflow that have steps, and do not call another workflow. */

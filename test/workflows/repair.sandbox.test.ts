@@ -5,6 +5,7 @@ import { VERB_DESCRIPTIONS, VERB_NAMES } from '#deploy/base/verbs.ts';
 import { CHOICES } from '../check/verbs-table.ts';
 import { clusterInSandbox } from '../e2e/cluster-in-sandbox.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
+import { query } from '../faults/ask.ts';
 import { GitHubServer } from '../github/server.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { hasTools, type Ran, Repository } from './act.ts';
@@ -36,8 +37,7 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('runs by hand, u
     const keys = { access_key: KEYS.BACKUP_ACCESS_KEY, secret_key: KEYS.BACKUP_SECRET_KEY };
     s3 = await startS3({ address: '127.0.64.51', bucket: 'backups', keys });
     const key = readFileSync(cluster.project.keepKey(), 'utf8');
-    repository = new Repository(api.url, { SSH_PRIVATE_KEY: key, ...KEYS, ...PASSWORDS });
-    api.main = () => repository.main;
+    repository = new Repository(api, { SSH_PRIVATE_KEY: key, ...KEYS, ...PASSWORDS });
     declare();
   });
 
@@ -60,10 +60,8 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('runs by hand, u
   const APPROVED = { plan: 'success', approve: 'success', repair: 'success' };
   const LOOKED = { plan: 'success', approve: 'skipped', repair: 'skipped' };
 
-  const sql = async (statement: string): Promise<string> => {
-    const login = `-e MYSQL_PWD='${PASSWORDS.STARROCKS_PASSWORD}' starrocks-fe mysql -h ${cluster.host(0).address}`;
-    return (await cluster.host(0).run(`docker exec ${login} -P 9030 -u root -N -e "${statement}"`)).stdout;
-  };
+  const sql = (statement: string) =>
+    query(cluster.host(0).address, statement, { password: PASSWORDS.STARROCKS_PASSWORD, limitMs: 30_000 });
 
   /** Starts a verb twice: the reviewer rejects the first run, which must change nothing, and approves the second. */
   async function rejectedThenApproved(verb: string, more: object = {}): Promise<Ran> {
@@ -147,13 +145,16 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('runs by hand, u
 
   it('restore lists the backups in a dry run that names nothing', async () => {
     const { jobs, summaries, log } = await repair('restore', { 'dry-run': 'true' });
-    expect([jobs, summaries.join('\n')], log).toEqual([LOOKED, expect.stringMatching(/\d{8}T\d{6}Z.*orders/s)]);
+    expect([jobs, summaries.join('\n')], log).toEqual([
+      LOOKED,
+      expect.stringMatching(/\d{8}T\d{6}Z +1 database, 1 table/),
+    ]);
   });
 
   it('restore waits for its approval', async () => {
     await sql('DROP TABLE sales.orders FORCE');
     expect(await outcomeOf('restore', { what: 'sales.orders' })).toBe('changed');
-    expect(await sql('SELECT COUNT(*) FROM sales.orders')).toBe('1\n');
+    expect((await sql('SELECT COUNT(*) FROM sales.orders')).flatMap(Object.values)).toEqual(['1']);
   });
 
   it('password waits for its approval', async () => {

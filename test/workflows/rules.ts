@@ -17,31 +17,36 @@ interface Allowed {
 }
 
 const read = { contents: 'read' };
+/** To ask whether earlier runs had the key. */
+const withRuns = { ...read, actions: 'read' };
 const silent = { name: 'starrocks', deployment: false };
 
 const approval: Allowed = { permissions: {}, environment: { name: 'starrocks-approval', deployment: false } };
 
 const JOBS: Readonly<Record<string, Allowed>> = {
   'backup.yml/approve': approval,
-  'backup.yml/backup': { permissions: read, environment: silent, machines: true },
+  'backup.yml/backup': { permissions: withRuns, environment: silent, machines: true },
   'backup.yml/clusters': { permissions: read },
   'ci.yml/lab': { permissions: read },
+  'ci.yml/scope': { permissions: read },
   'ci.yml/test': { permissions: read },
-  'deploy.yml/clusters': { permissions: { ...read, actions: 'read' } },
-  'deploy.yml/cluster': { permissions: read },
-  'deploy-cluster.yml/plan': { permissions: read, environment: silent, machines: true },
+  'deploy.yml/clusters': { permissions: withRuns },
+  'deploy.yml/cluster': { permissions: withRuns },
+  'deploy-cluster.yml/plan': { permissions: withRuns, environment: silent, machines: true },
   'deploy-cluster.yml/approve': approval,
   'deploy-cluster.yml/deploy': { permissions: read, environment: { name: 'starrocks' }, machines: true },
   'drift.yml/clusters': { permissions: read },
-  'drift.yml/drift': { permissions: { ...read, issues: 'write' }, environment: silent, machines: true },
+  'drift.yml/drift': { permissions: { ...withRuns, issues: 'write' }, environment: silent, machines: true },
   'nightly.yml/all': { permissions: read },
   'nightly.yml/images': { permissions: read },
+  'nightly.yml/scope': { permissions: read },
   'nightly.yml/starrocks': { permissions: read },
   'pull-request.yml/check': { permissions: read },
   'pull-request.yml/plan': { permissions: { ...read, 'pull-requests': 'write' } },
   'pull-request.yml/gate': { permissions: {} },
   'release.yml/nightly': { permissions: read },
   'release.yml/release': { permissions: { contents: 'write', 'id-token': 'write', attestations: 'write' } },
+  'release.yml/scope': { permissions: read },
   'repair.yml/plan': { permissions: read, environment: silent, machines: true },
   'repair.yml/approve': approval,
   'repair.yml/repair': { permissions: read, environment: { name: 'starrocks' }, machines: true },
@@ -106,7 +111,9 @@ const PULL_REQUEST_RUNNER = "${{ vars.STARROCKS_PULL_REQUEST_RUNNER || 'ubuntu-2
 /** These serve this project, and not a cluster: they run nowhere else. */
 const PROJECT: ReadonlySet<string> = new Set(['ci.yml', 'nightly.yml', 'release.yml']);
 
-function runnerOf(workflow: Workflow): string {
+function runnerOf({ name, workflow }: Named): string {
+  // It runs in every copy of this project, also on Enterprise Server.
+  if (name.endsWith('/scope')) return PULL_REQUEST_RUNNER;
   if (PROJECT.has(workflow.file)) return 'ubuntu-24.04';
   return isPullRequest(workflow) || workflow.file === 'update.yml' ? PULL_REQUEST_RUNNER : RUNNER;
 }
@@ -344,13 +351,30 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   // Enterprise Server has no hosted runners, only those that its variables name.
   'runners of the repository variables, one for pull requests alone': context =>
     jobsOf(context)
-      .filter(({ workflow, job }) => job.uses === undefined && job['runs-on'] !== runnerOf(workflow))
+      .filter(named => named.job.uses === undefined && named.job['runs-on'] !== runnerOf(named))
       .map(({ name }) => name),
 
   // In a repository that was made from this template, the project's own tests would judge its owner's files.
-  "the project's own workflows in the template alone": context =>
+  "the project's own jobs only where `scope` allows them": context =>
     jobsOf(context)
-      .filter(({ workflow, job }) => PROJECT.has(workflow.file) !== (job.if === 'github.event.repository.is_template'))
+      .filter(({ name, workflow }) => PROJECT.has(workflow.file) && !name.endsWith('/scope'))
+      .filter(({ name, job }) => {
+        const wanted = `needs.scope.outputs.${name === 'ci.yml/test' ? 'quick' : 'all'} == 'true'`;
+        // A release is skipped with the job that it needs.
+        return job.if !== (name === 'release.yml/release' ? undefined : wanted);
+      })
+      .map(({ name }) => name),
+
+  // Without the step, the next run would take the cluster for one that has lost its key.
+  'a record of each run that was skipped for lack of a key': context =>
+    oursOf(context)
+      .filter(({ name, job, step }) => {
+        const skips = ['backup.yml/backup', 'deploy-cluster.yml/plan', 'drift.yml/drift'].includes(name);
+        const records = job.steps.some(
+          one => one.name === 'Not set up yet' && one.if === `steps.${step.id}.outputs.not-set-up == 'true'`,
+        );
+        return skips !== (step.with?.['skip-until-set-up'] === true) || skips !== records;
+      })
       .map(({ name }) => name),
 
   'a release only after all tests, also on real StarRocks': ({ workflows }) =>
@@ -468,7 +492,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   'outputs that the Action has': ({ workflows, action }) =>
     workflows.flatMap(({ file, text }) =>
       [...text.matchAll(/steps\.[\w-]+\.outputs\.([\w-]+)/g)]
-        .filter(([, output = '']) => action.outputs[output] === undefined)
+        .filter(([text, output = '']) => !text.startsWith('steps.scope.') && action.outputs[output] === undefined)
         .map(([text]) => `${file}: ${text}`),
     ),
 

@@ -6,6 +6,7 @@ export type Yaml = Readonly<Record<string, unknown>>;
 
 export interface Step {
   readonly id?: string;
+  readonly name?: string;
   readonly uses?: string;
   readonly run?: string;
   readonly if?: string;

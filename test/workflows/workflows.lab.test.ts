@@ -33,8 +33,7 @@ describeUnderAct('the workflows under a real runner', () => {
     api = await GitHubServer.start();
     key = lockedKey(lab.privateKey, PASSPHRASE);
     const secrets = { SSH_PRIVATE_KEY: key, SSH_PASSPHRASE: PASSPHRASE, STARROCKS_PASSWORD: PASSWORD };
-    repository = new Repository(api.url, secrets);
-    api.main = () => repository.main;
+    repository = new Repository(api, secrets);
   });
 
   afterAll(async () => {
@@ -387,7 +386,6 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
 `;
 
     it('has a plan, a deploy and an issue of its own, and the first one is left alone', async () => {
-      api.runs.push({ workflow: 'deploy.yml', head_sha: repository.main, conclusion: 'success' });
       await repository.trying(
         () => repository.compile(staging, 'clusters/staging'),
         async () => {
@@ -432,7 +430,7 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
       playTools();
       const payload = { ref: 'refs/heads/main', after: repository.head, repository: { is_template: true } };
       const { jobs, log } = await repository.act('push', 'ci.yml', payload);
-      expect(jobs, log).toEqual({ test: 'success', lab: 'success' });
+      expect(jobs, log).toEqual({ scope: 'success', test: 'success', lab: 'success' });
       expect(repository.said().sort()).toEqual([
         expect.stringMatching(/^docker run .*\.ci\/run/),
         'npm ci',

@@ -94,6 +94,10 @@ inputs:
     description: "With `dry-run`: a person is to approve this run, so the summary begins with all that was asked for"
     required: false
     default: "false"
+  skip-until-set-up:
+    description: "If `ssh-key` is empty and no earlier run had one, list the missing steps and succeed; needs `actions: read`"
+    required: false
+    default: "false"
   check-writes:
     description: Send an INSERT and a Stream Load a second while nodes restart, report those that fail, and fail if an acknowledged row is lost
     required: false
@@ -117,6 +121,8 @@ outputs:
     description: "`plan` and `for-approval`: what the run is allowed to do, packed into one word for its input `approved`"
   needs-approval:
     description: "`true` with `for-approval`, unless the mode only looks; otherwise `false`"
+  not-set-up:
+    description: "`true` if `skip-until-set-up` has skipped the run"
   outcome:
     description: "`converged`, `unchanged`, `changed`, `differs`, `draining`, `superseded`, `locked`, `refused` or `failed`"
   host-outcomes:

@@ -69,6 +69,16 @@ describe('a pull request', () => {
     expect(comment).toContain(`For commit ${head.slice(0, 12)}, compared with ${main.slice(0, 12)}.`);
   });
 
+  it('founds a cluster if it replaces the sample, but not if a real cluster had the same addresses', async () => {
+    const own = yaml(three).replaceAll('192.168.1.', '192.0.2.');
+    const sample = commit(yaml(three));
+    expect((await reviewed(commit(own), sample)).headline).toMatch(/^founds the cluster/);
+    mkdirSync('.github');
+    writeFileSync('.github/known_hosts', `192.168.1.10 ${keyPair().public}\n`);
+    const real = commit(yaml(three));
+    expect((await reviewed(commit(own), real)).headline).toContain('removes 192.168.1.10');
+  });
+
   it('is compared with what its event names where its own head is checked out, merge or not', async () => {
     const opened = commit(yaml(three));
     git('checkout', '-q', '-b', 'change');

@@ -12,7 +12,7 @@ import { checkAnnotations, checkSummary } from '../report/check-summary.ts';
 import { driftIssue, driftIssueHtmlMarker, driftRows } from '../report/drift-issue.ts';
 import { interruptionText } from '../report/interruption-text.ts';
 import { jobSummary } from '../report/job-summary.ts';
-import { codeFence, JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
+import { codeFence, escapeMarkdown, JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { createLogProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
@@ -34,6 +34,7 @@ import {
   type ClusterFiles,
   clusterFilesToProcess,
   clusterFromStepInputs,
+  missingKeyError,
   readHostsInput,
   readKnownHostsPathInput,
   runInputFromActionInputs,
@@ -53,6 +54,7 @@ import {
   untrimmedInput,
   writeReportFiles,
 } from './job.ts';
+import { missingSetupSteps, notSetUpSummary, wasClusterSetUp } from './not-set-up.ts';
 import { runReviewMode } from './review.ts';
 import { openSelfUpdatePullRequest } from './self-update.ts';
 
@@ -111,6 +113,7 @@ async function runMode(mode: string): Promise<void> {
   if (offline !== undefined) return offline();
   if (verb === undefined)
     throw invalidInputError('mode', `must be one of ${[...MODES.keys(), ...VERB_NAMES].join(', ')}`);
+  if (booleanInput('skip-until-set-up') && secretInput('ssh-key') === null) return reportMissingKey();
   const input = runInputFromActionInputs(verb);
   if (verb === 'restore' && input.what === '') return showBackups(input);
   if (asksForApproval(verb)) checkApprovalRequest(input, untrimmedInput('cluster-name'), process.env);
@@ -118,6 +121,41 @@ async function runMode(mode: string): Promise<void> {
 }
 
 const asksForApproval = (verb: Verb): boolean => booleanInput('for-approval') && !isReadOnlyVerb(verb);
+
+/** Says how to set up a cluster that has never had a key. @throws DeployError E_INPUT if it had one, or may have had */
+async function reportMissingKey(): Promise<void> {
+  const { env } = process;
+  const [token, repository, folder] = [
+    secretInput('github-token'),
+    env['GITHUB_REPOSITORY'],
+    stepInput('cluster-name'),
+  ];
+  if (token === null || repository === undefined) throw missingKeyError();
+  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  const wasSetUp = await wasClusterSetUp(github, folder).catch(error => {
+    throw error instanceof DeployError
+      ? missingKeyError(`Earlier runs could not be read: ${error.problem.message}`)
+      : error;
+  });
+  if (wasSetUp) throw missingKeyError('Earlier runs have reached this cluster.');
+  const { file, generated } = clusterFromStepInputs();
+  const steps = await missingSetupSteps(github, {
+    folder,
+    generated,
+    knownHosts: readKnownHostsPathInput(),
+    hasPassword: secretInput('starrocks-password') !== null,
+    isSelfHosted: env['RUNNER_ENVIRONMENT'] === 'self-hosted',
+  });
+  await appendJobSummary(notSetUpSummary(file, steps));
+  annotateJob([
+    {
+      level: 'notice',
+      title: 'Not set up yet',
+      message: `The cluster of ${file} is not set up yet. The summary has the steps.`,
+    },
+  ]);
+  setOutputs({ changed: false, 'not-set-up': true });
+}
 
 /** Lists the backups for a person who has to choose one. @throws DeployError E_INPUT unless this is only a dry run */
 async function showBackups(input: ClusterCommandInput): Promise<void> {
@@ -187,10 +225,21 @@ async function keepDriftIssue(report: RunReport): Promise<void> {
 
 /** Sets the step outputs that list the changed clusters. The workflow uses them as the matrix of its next job. */
 async function outputTouchedClusters(): Promise<void> {
-  const all = await clustersChangedSinceLastSuccess(repositoryClusters('.'), secretInput('github-token'), process.env);
+  const declared = repositoryClusters('.');
+  const all = await clustersChangedSinceLastSuccess(declared, secretInput('github-token'), process.env);
   const names = (some: typeof all) => JSON.stringify(some.map(({ folder }) => folder ?? ''));
   setOutputs({ clusters: names(all), 'backed-up': names(all.filter(hasBackupConfigured)) });
   printToJobLog(all.length === 0 ? 'No cluster has changed.\n' : `${clusterListText(all)}\n`);
+  const unchanged = declared.filter(one => !all.includes(one));
+  if (unchanged.length > 0)
+    await appendJobSummary(
+      `Left out, as unchanged since the last successful run: ${escapeMarkdown(clusterListText(unchanged))}.\n`,
+    );
+  const withoutBackup = all.filter(one => !hasBackupConfigured(one));
+  if (withoutBackup.length > 0 && process.env['GITHUB_WORKFLOW_REF']?.includes('/backup.yml@'))
+    await appendJobSummary(
+      `Left out, for lack of \`backup\` in the cluster file: ${escapeMarkdown(clusterListText(withoutBackup))}.\n`,
+    );
 }
 
 /** Looks for a newer release of this program, and opens or updates the pull request that installs it. */

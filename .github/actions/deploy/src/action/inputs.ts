@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type ClusterLocation, clusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
+import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
 import type { Verb } from '../base/verbs.ts';
 import type { ClusterCommandInput } from '../features/dispatch.ts';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
 import { clusterNamed, repositoryClusters } from '../remote/repository/repository-clusters.ts';
-import { booleanInput, invalidInputError, secretInput, stepInput, wholeNumberInput } from './job.ts';
+import { booleanInput, secretInput, stepInput, wholeNumberInput } from './job.ts';
 
 /** The files of a cluster in the checkout. */
 export type ClusterFiles = Pick<ClusterLocation, 'file' | 'generated'>;
@@ -39,11 +40,17 @@ export const readKnownHostsPathInput = (): string => stepInput('known-hosts') ||
 
 export const readHostsInput = (): string[] => splitList(stepInput('hosts'));
 
+/** @param why a sentence that says why the key should be there */
+export const missingKeyError = (why = ''): DeployError =>
+  new DeployError({
+    code: 'E_INPUT',
+    message: `The input ssh-key is empty: is the secret set, in the environment that this job names? ${why}`.trimEnd(),
+    hint: '`npm run doctor -- --github` checks the settings, and prints the commands that fix them.',
+  });
+
 export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
   const privateKey = secretInput('ssh-key');
-  if (privateKey === null) {
-    throw invalidInputError('ssh-key', 'is empty: is the secret set, in the environment that this job names?');
-  }
+  if (privateKey === null) throw missingKeyError();
   const { file, generated } = clusterFromStepInputs();
   return {
     mode,

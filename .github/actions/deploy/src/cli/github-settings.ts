@@ -51,6 +51,12 @@ export async function checkGitHubSettings(
   return [...all, ...(settings?.has_issues === false ? [NO_ISSUES] : [])];
 }
 
+/** Checks only the two environments: a workflow's token may read neither secrets nor variables. */
+export function checkGitHubEnvironments(github: GitHub, environment: string): Promise<MachineCheck[]> {
+  const own = checks(environment, false, null).filter(({ check }) => check.startsWith('environment '));
+  return Promise.all(own.map(async check => ({ ...(await runSettingCheck(github, check)), mend: check.mend })));
+}
+
 /** The settings of a repository, as GitHub's API returns them. */
 interface Settings {
   readonly private?: boolean;
@@ -107,7 +113,7 @@ const NO_ISSUES: MachineCheck = {
 
 function checks(environment: string, password: boolean, settings: Settings | null): Check[] {
   const approval = `${environment}-approval`;
-  const command = (of: string): string => commands(environment).find(one => one.of === of)?.text ?? '';
+  const command = (of: string): string => gitHubSetupCommand(environment, of);
   const plan = (what: string, needs: string): string =>
     settings?.private === true ? `; ${what} in a private repository need ${needs}` : '';
   const secret = (name: string): Check => ({
@@ -206,6 +212,10 @@ const commands = (environment: string): readonly Command[] => [
     text: 'gh variable set STARROCKS_RUNNER --body self-hosted   # the label of a runner that reaches the machines',
   },
 ];
+
+/** Returns one of these commands, such as that for `runner` or `SSH_PRIVATE_KEY`. */
+export const gitHubSetupCommand = (environment: string, of: string): string =>
+  commands(environment).find(one => one.of === of)?.text ?? '';
 
 /** Returns the instructions that set up GitHub from scratch, as lines. */
 export const gitHubSetupSteps = (environment: string): string[] => [

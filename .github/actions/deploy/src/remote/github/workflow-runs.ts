@@ -12,7 +12,22 @@ export interface WorkflowRun {
  * @param file such as `deploy.yml`
  * @throws GitHubError
  */
-export async function fetchWorkflowRuns(github: GitHub, file: string, only?: 'success'): Promise<readonly WorkflowRun[]> {
+export async function fetchWorkflowRuns(
+  github: GitHub,
+  file: string,
+  only?: 'success',
+): Promise<readonly WorkflowRun[]> {
   const path = `actions/workflows/${file}/runs?branch=main${only ? `&status=${only}` : ''}&per_page=100`;
   return (await github.get<{ readonly workflow_runs: readonly WorkflowRun[] }>(path)).workflow_runs;
 }
+
+export interface WorkflowJob {
+  /** As GitHub shows it, after the name of the job that has called its workflow: `staging / plan`. */
+  readonly name: string;
+  readonly conclusion: string | null;
+  readonly steps?: readonly { readonly name: string; readonly conclusion: string | null }[];
+}
+
+/** Returns the jobs of a run's last attempt. @throws GitHubError */
+export const fetchJobsOfRun = async (github: GitHub, { id }: WorkflowRun): Promise<readonly WorkflowJob[]> =>
+  (await github.get<{ readonly jobs: readonly WorkflowJob[] }>(`actions/runs/${id}/jobs?per_page=100`)).jobs;

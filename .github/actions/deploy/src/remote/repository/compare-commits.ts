@@ -14,6 +14,7 @@ import { reviewChange } from '../../planner/review/review.ts';
 import { keyFingerprint } from '../ssh/known-hosts.ts';
 import { readGeneratedTree } from './check-generated.ts';
 import { RECOMPILE_HINT } from './desired-state.ts';
+import SAMPLE_MACHINES from './sample-machines.json' with { type: 'json' };
 
 /** The paths to compare: a compiled folder, and the file of trusted host keys, relative to the clone. */
 interface ComparedPaths {
@@ -28,19 +29,31 @@ interface ComparedPaths {
 export async function reviewChangesSinceCommit(base: string, input: ComparedPaths) {
   const headFiles = fileTextsByPath(await readGeneratedTree(input.generated));
   const head = clusterJsonFromFiles(headFiles, input.generated);
-  const baseFiles = await readBaseTree(base, input.generated, head.cluster);
-  const before = baseFiles.has('cluster.json')
-    ? clusterJsonFromFiles(baseFiles, `${input.generated} of ${base}`)
-    : null;
+  const tree = await readBaseTree(base, input.generated, head.cluster);
+  const declared = tree.has('cluster.json') ? clusterJsonFromFiles(tree, `${input.generated} of ${base}`) : null;
   const keys = {
     before: await readFileAtCommit(process.cwd(), base, input.knownHosts),
     after: await readFile(input.knownHosts, 'utf8').catch(() => ''),
   };
+  const isFirst = declared !== null && replacesSample(declared, head, keys);
+  const [before, baseFiles] = isFirst ? [null, new Map<string, string>()] : [declared, tree];
   const found = reviewChange(
     { base: before, head, baseFiles, headFiles },
     describeHostKeyChanges(keys.before, keys.after, base64 => keyFingerprint(Buffer.from(base64, 'base64'))),
   );
   return { found, head, before, keys };
+}
+
+/**
+ * Whether a change puts real machines in the place of those in this project's cluster.yaml, and so founds a cluster.
+ * A real cluster at the sample's addresses has host keys.
+ */
+function replacesSample(base: ClusterJson, head: ClusterJson, keys: { before: string; after: string }): boolean {
+  const hasKeys = ({ hosts }: ClusterJson, text: string): boolean =>
+    hosts.some(({ ssh }) => ssh.host_key !== null) || text.trim() !== '';
+  const isSample = base.hosts.map(({ address }) => address).join() === SAMPLE_MACHINES.join();
+  if (!isSample || hasKeys(base, keys.before)) return false;
+  return hasKeys(head, keys.after) || head.hosts.every(({ address }) => !SAMPLE_MACHINES.includes(address));
 }
 
 /** Reads the compiled folder of the base commit, even if the cluster's files have moved in the repository since. */

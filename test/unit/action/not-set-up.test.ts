@@ -1,0 +1,90 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { missingSetupSteps, wasClusterSetUp } from '#deploy/action/not-set-up.ts';
+import { createGitHubClient } from '#deploy/remote/github/client.ts';
+import { Project } from '../../e2e/project.ts';
+import { GitHubServer } from '../../github/server.ts';
+import { keyPair } from '../../sandbox/key-pair.ts';
+
+let api: GitHubServer;
+
+beforeEach(async () => {
+  api = await GitHubServer.start();
+});
+
+afterEach(() => api.stop());
+
+const github = () => createGitHubClient({ token: 'token', repository: 'acme/infra', api: api.url });
+
+function ran(workflow: string, name: string, how: 'with the key' | 'without a key' | 'failed'): void {
+  const conclusion = how === 'failed' ? 'failure' : 'success';
+  const steps = [{ name: 'Not set up yet', conclusion: how === 'without a key' ? 'success' : 'skipped' }];
+  api.runs.push({ workflow, head_sha: '', conclusion, jobs: [{ name, conclusion, steps }] });
+}
+
+describe('a cluster without a key', () => {
+  it('was never set up if no run has had one', async () => {
+    expect(await wasClusterSetUp(github(), '')).toBe(false);
+    ran('deploy.yml', 'cluster / plan', 'failed');
+    ran('drift.yml', 'drift ', 'without a key');
+    expect(await wasClusterSetUp(github(), '')).toBe(false);
+  });
+
+  it('has lost it if a run had one, however many have failed since', async () => {
+    ran('deploy.yml', 'cluster / plan', 'without a key');
+    ran('drift.yml', 'drift', 'with the key');
+    for (let count = 0; count < 200; count += 1) ran('drift.yml', 'drift', 'failed');
+    expect(await wasClusterSetUp(github(), '')).toBe(true);
+  });
+
+  it('is not judged by the runs of another cluster', async () => {
+    ran('deploy.yml', 'staging / plan', 'with the key');
+    ran('deploy.yml', 'cluster / plan', 'without a key');
+    const answers = await Promise.all(['', 'staging', 'eu'].map(folder => wasClusterSetUp(github(), folder)));
+    expect(answers).toEqual([false, true, false]);
+  });
+
+  it('is not taken for new if GitHub does not show the runs', async () => {
+    api.instead.push({ status: 403, value: { message: 'Resource not accessible by integration' } });
+    await expect(wasClusterSetUp(github(), '')).rejects.toMatchObject({ status: 403 });
+  });
+});
+
+it('the steps to set up a cluster are only those that are missing, with the key last', async () => {
+  const project = new Project('');
+  const declare = (host: string) =>
+    project.compile(`cluster: lab
+starrocks: { version: 4.1.8, password: true }
+master_host: 192.0.2.1
+default_replication_num: 1
+hosts: [${host}]
+`);
+  const commands = async (isDone: boolean) => {
+    const facts = {
+      folder: 'eu',
+      generated: project.generated,
+      knownHosts: '',
+      hasPassword: isDone,
+      isSelfHosted: isDone,
+    };
+    return (await missingSetupSteps(github(), facts)).map(({ command }) => command);
+  };
+  try {
+    declare('192.0.2.1');
+    expect(await commands(false)).toEqual(
+      [
+        'npm run trust -- --cluster-name eu',
+        "environments/starrocks-eu'",
+        'environments/starrocks-eu-approval',
+        'STARROCKS_RUNNER',
+        'STARROCKS_PASSWORD --env starrocks-eu',
+        'SSH_PRIVATE_KEY --env starrocks-eu',
+      ].map(part => expect.stringContaining(part)),
+    );
+    declare(`{ address: 192.0.2.1, ssh: { host_key: "${keyPair().public.split(' ', 2).join(' ')}" } }`);
+    api.environments.set('starrocks-eu', { deployment_branch_policy: {} });
+    api.environments.set('starrocks-eu-approval', { protection_rules: [{ reviewers: [{}] }] });
+    expect(await commands(true)).toEqual([expect.stringContaining('SSH_PRIVATE_KEY')]);
+  } finally {
+    project.remove();
+  }
+});
