@@ -66,15 +66,40 @@ jobs:
         with:
           node-version: '20'
           package-manager-cache: false
-      - name: Make room for four images of several gigabytes
-        run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /usr/local/.ghcup
+      - run: bash .ci/make-room
       - run: sudo apt-get update && sudo apt-get install -y busybox haproxy keepalived nftables openssh-server
       - run: npm ci
-      - run: sudo env "PATH=$PATH" npm run test:real -- --release "$RELEASE" --next "$NEXT" --shard "$SHARD"
+      - run: sudo env "PATH=$PATH" npm run test:real -- --release "$RELEASE" --next "$NEXT" --shard "$SHARD" --report report
+        # Less than the job has, so that the next step still runs.
+        timeout-minutes: 335
         env:
           RELEASE: ${{ matrix.pair.release }}
           NEXT: ${{ matrix.pair.next }}
           SHARD: ${{ matrix.shard }}
+      - if: always()
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with:
+          name: stories-${{ strategy.job-index }}
+          path: report
+          overwrite: true
+
+  table:
+    needs: [scope, starrocks]
+    if: always() && needs.scope.outputs.all == 'true'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      actions: read
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: gh run download "$GITHUB_RUN_ID" --pattern 'stories-*' --dir reports
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - if: always()
+        run: node .ci/story-table.mjs reports >>"$GITHUB_STEP_SUMMARY"
 
   images:
     needs: scope

@@ -25,6 +25,7 @@ jobs:
     needs: scope
     if: needs.scope.outputs.all == 'true'
     permissions:
+      actions: read
       contents: read
     uses: ./.github/workflows/nightly.yml # zizmor: ignore[self-repository] Enterprise Server and act know no other form
 
@@ -50,7 +51,9 @@ jobs:
       - run: npm run lint
       - run: npm test
       - run: node .ci/release.mjs pack
-      - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+      # A private repository has attestations only with Enterprise Cloud.
+      - if: ${{ !github.event.repository.private }}
+        uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
         with:
           subject-path: release/*
       - run: node .ci/release.mjs publish

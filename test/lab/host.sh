@@ -39,6 +39,11 @@ mount_root() {
   # All machines share one kernel, but each boot has an id of its own.
   cat /proc/sys/kernel/random/uuid >"$root/run/boot-id"
   mount --bind "$root/run/boot-id" "$root/proc/sys/kernel/random/boot_id"
+  # A machine that saw the swap of the outer one would be told to switch it off, for all of them.
+  if [[ -e /proc/swaps ]]; then
+    head -n 1 /proc/swaps >"$root/run/swaps"
+    mount --bind "$root/run/swaps" "$root/proc/swaps"
+  fi
   # sshd refuses keys below a home that others may write to, and the .bashrc of this machine may take seconds.
   mount -t tmpfs -o mode=700 tmpfs "$root/root"
   # The lower folder also contains the disks of the other hosts, so hide them.

@@ -1,10 +1,10 @@
 /**
  * `npm run test:real -- --release 4.1.8 [--next 4.2.0] [--images FOLDER] [--shard 1/3] [--record] [STORY …]`: the stories of the
- * lab on real StarRocks. With `--bench NAME`, which may be repeated, it runs these benchmarks instead. test/README.md has the
- * details.
+ * lab on real StarRocks. With `--bench NAME`, which may be repeated, it runs these benchmarks instead. `--report FOLDER` is for
+ * the nightly run, and writes what `.ci/story-table.mjs` reads. test/README.md has the details.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { RECOMMENDED_RELEASE, seriesOf } from '#compiler/releases/release-table.ts';
@@ -13,7 +13,7 @@ import { labAvailable, labRoot } from '../lab/available.ts';
 import { REAL_RUN_VARIABLE, type RealRun } from '../lab/real-images.ts';
 import { KINDS } from '../lab/starrocks-images.ts';
 import { CHANGE_THE_RELEASE, fileOf, stories } from './stories.ts';
-import { unpack } from './unpack.ts';
+import { isPublished, unpack } from './unpack.ts';
 
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({
@@ -22,19 +22,45 @@ const { values, positionals } = parseArgs({
     next: text,
     images: text,
     shard: text,
+    report: text,
     bench: { ...text, multiple: true },
     record: { type: 'boolean', default: false },
   },
   allowPositionals: true,
 });
 const release = values.release ?? RECOMMENDED_RELEASE;
-const next = values.next || null;
 const source = values.images === undefined ? null : resolve(values.images);
 
 function refuse(why: string): never {
   process.stderr.write(`${why}\n`);
   process.exit(1);
 }
+
+const report = values.report === undefined ? null : resolve(values.report);
+
+/** Says which stories this run is about, and why some do not run. */
+async function writeAbout(leftOut: Iterable<string>, why: string): Promise<void> {
+  if (report === null) return;
+  await mkdir(report, { recursive: true });
+  await writeFile(
+    join(report, 'about.json'),
+    JSON.stringify({ release, stories: stories(), leftOut: [...leftOut], why }),
+  );
+}
+
+/** StarRocks announces a release before its images are there. The nightly run goes on without, unless people get it by default. */
+const isAwaited = (one: string): boolean =>
+  report !== null && source === null && one !== RECOMMENDED_RELEASE && !isPublished(one);
+
+await writeAbout([], '');
+if (isAwaited(release)) {
+  await writeAbout(stories(), `no image of ${release} yet`);
+  process.stdout.write(`::warning::The images of ${release} are not published yet, so no story has run.\n`);
+  process.exit(0);
+}
+const next = values.next && !isAwaited(values.next) ? values.next : null;
+if (next === null)
+  await writeAbout(CHANGE_THE_RELEASE, values.next ? `no image of ${values.next} yet` : 'no next release');
 
 function chosenStories(): readonly string[] {
   const unknown = positionals.find(name => !stories().includes(name));
@@ -67,10 +93,17 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => u
 try {
   for (const one of next === null ? [release] : [release, next])
     for (const kind of KINDS) await unpack({ kind, release: one, source }, run.folder);
+  spawnSync('df', ['-h', run.folder], { stdio: 'inherit' });
   const { status } = spawnSync('npm', ['run', '--silent', ...script], {
     stdio: 'inherit',
     // One cluster at a time.
-    env: { ...process.env, LAB: 'required', TEST_WORKERS: '1', [REAL_RUN_VARIABLE]: JSON.stringify(run) },
+    env: {
+      ...process.env,
+      ...(report !== null && { TEST_REPORT: join(report, 'tested.json') }),
+      LAB: 'required',
+      TEST_WORKERS: '1',
+      [REAL_RUN_VARIABLE]: JSON.stringify(run),
+    },
   });
   process.exitCode = status ?? 1;
 } finally {

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { copyFile, mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -6,7 +7,7 @@ import { dockerOf } from '../lab/host.ts';
 import { startLab } from '../lab/lab.ts';
 import { type Kind, unpackedAt } from '../lab/real-images.ts';
 import { shell } from '../lab/shell.ts';
-import { imageOf } from '../lab/starrocks-images.ts';
+import { imageOf, KINDS } from '../lab/starrocks-images.ts';
 
 export interface Wanted {
   readonly kind: Kind;
@@ -31,8 +32,25 @@ export async function unpack({ kind, release, source }: Wanted, folder: string):
 
 /** Uses the Docker Engine of this machine, because the hosts of a lab reach no registry. */
 async function fromRegistry(name: string, target: string): Promise<void> {
+  const wasThere = (await shell`docker image inspect ${name}`.nothrow()).ok;
   await $({ stdio: 'inherit' })`docker pull --quiet ${name}`;
   await fromEngine(['docker'], name, target);
+  // The disk of a runner has no room for each image twice.
+  if (!wasThere) await shell`docker image rm ${name}`;
+}
+
+/** Whether the registry has the official images of a release. Throws if it does not say. */
+export function isPublished(release: string): boolean {
+  for (const kind of KINDS) {
+    const { status, stderr, error } = spawnSync('docker', ['manifest', 'inspect', imageOf(kind, release)], {
+      encoding: 'utf8',
+    });
+    if (error !== undefined) throw error;
+    if (/no such manifest|manifest unknown/.test(stderr)) return false;
+    if (status !== 0)
+      throw new Error(`The registry does not say whether it has ${imageOf(kind, release)}: ${stderr.trim()}`);
+  }
+  return true;
 }
 
 async function fromFile(file: string, target: string): Promise<void> {

@@ -57,12 +57,13 @@ description: copies to a folder
 inputs:
   name: { description: of the artifact, required: true }
   path: { description: what to keep, required: true }
+  overwrite: { description: unused, required: false }
 runs:
   using: composite
   steps:
     - shell: bash
       env: { NAME: "\${{ inputs.name }}", FROM: "\${{ inputs.path }}" }
-      run: mkdir -p "$ORIGIN/../artifacts/$NAME" && cp -r "$FROM" "$ORIGIN/../artifacts/$NAME/"
+      run: mkdir -p "$ORIGIN/../artifacts/$NAME" && if [ -e "$FROM" ]; then cp -r "$FROM" "$ORIGIN/../artifacts/$NAME/"; fi
 `,
   'actions/attest-build-provenance': `name: attest
 description: lists what it would sign

@@ -23,7 +23,8 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('from an empty a
       api = await GitHubServer.start();
       repository = new Repository(api, {}, start);
       // The project's tests install packages and start containers, so here they only say that they would run.
-      for (const name of ['npm', 'docker']) repository.tool(name, `echo "${name} $*" >>'${repository.folder}/said'`);
+      for (const name of ['npm', 'docker', 'sudo'])
+        repository.tool(name, `echo "${name} $*" >>'${repository.folder}/said'`);
     });
     afterAll(async () => {
       repository?.remove();

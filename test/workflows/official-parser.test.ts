@@ -14,7 +14,7 @@ const workflows = readdirSync(folder).filter(name => name.endsWith('.yml'));
 /** Inputs of other people's actions in their pinned versions, so that the test needs no network. */
 const INPUTS: Readonly<Record<string, readonly string[]>> = {
   'actions/checkout': ['ref', 'fetch-depth', 'persist-credentials'],
-  'actions/upload-artifact': ['name', 'path'],
+  'actions/upload-artifact': ['name', 'path', 'overwrite'],
   'actions/setup-node': ['node-version', 'package-manager-cache'],
   'actions/attest-build-provenance': ['subject-path'],
 };

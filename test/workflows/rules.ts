@@ -17,7 +17,7 @@ interface Allowed {
 }
 
 const read = { contents: 'read' };
-/** To ask whether earlier runs had the key. */
+/** To read earlier runs, or the artifacts of this one. */
 const withRuns = { ...read, actions: 'read' };
 const silent = { name: 'starrocks', deployment: false };
 
@@ -41,10 +41,11 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'nightly.yml/images': { permissions: read },
   'nightly.yml/scope': { permissions: read },
   'nightly.yml/starrocks': { permissions: read },
+  'nightly.yml/table': { permissions: withRuns },
   'pull-request.yml/check': { permissions: read },
   'pull-request.yml/plan': { permissions: { ...read, 'pull-requests': 'write' } },
   'pull-request.yml/gate': { permissions: {} },
-  'release.yml/nightly': { permissions: read },
+  'release.yml/nightly': { permissions: withRuns },
   'release.yml/release': { permissions: { contents: 'write', 'id-token': 'write', attestations: 'write' } },
   'release.yml/scope': { permissions: read },
   'repair.yml/plan': { permissions: read, environment: silent, machines: true },
@@ -359,7 +360,8 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     jobsOf(context)
       .filter(({ name, workflow }) => PROJECT.has(workflow.file) && !name.endsWith('/scope'))
       .filter(({ name, job }) => {
-        const wanted = `needs.scope.outputs.${name === 'ci.yml/test' ? 'quick' : 'all'} == 'true'`;
+        const always = name === 'nightly.yml/table' ? 'always() && ' : '';
+        const wanted = `${always}needs.scope.outputs.${name === 'ci.yml/test' ? 'quick' : 'all'} == 'true'`;
         // A release is skipped with the job that it needs.
         return job.if !== (name === 'release.yml/release' ? undefined : wanted);
       })

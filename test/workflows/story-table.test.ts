@@ -1,0 +1,57 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { TestedFile } from '../reporter.ts';
+
+let folder: string;
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-nightly-'));
+});
+
+afterEach(() => rmSync(folder, { recursive: true }));
+
+const table = (): string[] =>
+  execFileSync(process.execPath, ['.ci/story-table.mjs', folder], { encoding: 'utf8' }).trim().split('\n').slice(2);
+
+function reported(job: string, release: string, tested: Readonly<Record<string, readonly string[]>>): void {
+  const files = Object.entries(tested).map(
+    ([story, complaints]): TestedFile => ({
+      name: `test/e2e/${story}.lab.test.ts`,
+      seconds: 100,
+      passed: 1,
+      complaints,
+    }),
+  );
+  const about = { release, stories: ['first', 'life', 'release'], leftOut: ['release'], why: 'no next release' };
+  mkdirSync(join(folder, job));
+  writeFileSync(join(folder, job, 'about.json'), JSON.stringify(about));
+  writeFileSync(join(folder, job, 'tested.json'), JSON.stringify(files));
+}
+
+it('the nightly table joins the shards of each release, with the first cause of each failure', () => {
+  reported('a', '4.1.8', { first: [] });
+  reported('b', '4.1.8', { life: ['failed: a cluster > grows: no | leader', 'failed: a cluster > shrinks: Not run'] });
+  reported('c', '3.5.21', { life: [] });
+  expect(table()).toEqual([
+    '| story | 3.5.21 | 4.1.8 |',
+    '| --- | --- | --- |',
+    '| first | ❓ no result: see the log of its job | ✅ 2 min |',
+    '| life | ✅ 2 min | ❌ grows: no &#124; leader |',
+    '| release | ➖ no next release | ➖ no next release |',
+  ]);
+});
+
+it.each([
+  ['no such manifest: docker.io/starrocks/fe-ubuntu:9.9.9', 0, '| life | ➖ no image of 9.9.9 yet |'],
+  ['toomanyrequests: You have reached your pull rate limit', 1, '| life | ❓ no result: see the log of its job |'],
+])('a night on which the registry answers "%s" ends with %i', (answer, code, line) => {
+  writeFileSync(join(folder, 'docker'), `#!/bin/sh\necho '${answer}' >&2\nexit 1\n`, { mode: 0o755 });
+  const words = ['compiler/run.mjs', 'test/real/main.ts', '--release', '9.9.9', '--report', join(folder, 'job')];
+  const env = { PATH: `${folder}:${process.env['PATH']}` };
+  const { status, stderr } = spawnSync(process.execPath, words, { env, encoding: 'utf8' });
+  expect(status, stderr).toBe(code);
+  expect(table()).toContain(line);
+});
