@@ -108,7 +108,7 @@ describeInLab('a cluster that wears out', () => {
     const restart = await cluster.run('restart', {
       service: 'starrocks-fe',
       hosts: [cluster.host(1).address],
-      why: 'a new certificate',
+      reason: 'a new certificate',
     });
     expect(restart.outcome).toBe('changed');
     await isWellAgain();
