@@ -24,13 +24,14 @@ export function openStorage(text: string, type: NodeType): readonly StoragePath[
   if (type === 'BE' && (paths.length === 0 || paths.length < wanted.length)) {
     throw new Error(`parse config storage path failed, path=${text}`);
   }
-  for (const { path } of paths) {
+  for (const { path, empty } of paths) {
     try {
       accessSync(path, constants.W_OK);
     } catch {
       throw new Error(`read write test file failed, path=${path}`);
     }
     for (const folder of ['data', 'tmp', 'meta']) mkdirSync(join(path, folder), { recursive: true });
+    if (!empty) openHeaders(path);
     // StarRocks creates it empty, long before it knows a cluster (cluster_id_mgr.cpp).
     if (!existsSync(file(path))) writeFileSync(file(path), '');
   }
@@ -47,6 +48,19 @@ export function testDisks(paths: readonly StoragePath[]): void {
       // A BE runs on with a disk that fails.
     }
   }
+}
+
+const HEADERS = 'the headers of all tablets\n';
+
+/** RocksDB puts the headers of tablets into an .sst file at the second start, and checks its size at each later one. */
+function openHeaders(path: string): void {
+  const table = join(path, 'meta', '000012.sst');
+  if (!existsSync(table)) writeFileSync(table, HEADERS);
+  const { length } = readFileSync(table);
+  if (length >= HEADERS.length) return;
+  throw new Error(
+    `init path failed, error=Corruption: Corruption: file is too short (${length} bytes) to be an sstable${table} in file ${path}/meta/MANIFEST-000014;`,
+  );
 }
 
 function parsePath(part: string): Omit<StoragePath, 'empty'> {

@@ -96,7 +96,7 @@ export class Journal {
     const whole = text.slice(0, text.lastIndexOf('\n') + 1);
     for (const line of whole.split('\n')) {
       if (line === '') continue;
-      const record = JSON.parse(line) as { readonly entry?: Entry; readonly vote?: Vote };
+      const record = parseRecord(line);
       if (record.entry !== undefined) this.#entry = record.entry;
       if (record.vote !== undefined) this.#vote = record.vote;
     }
@@ -107,6 +107,19 @@ export class Journal {
 
   #file(number: number): string {
     return join(this.#folder, `${number.toString(16).padStart(8, '0')}.jdb`);
+  }
+}
+
+/** A whole line of the journal cannot be read. */
+export class DamagedJournal extends Error {}
+
+function parseRecord(line: string): { readonly entry?: Entry; readonly vote?: Vote } {
+  try {
+    return JSON.parse(line);
+  } catch {
+    throw new DamagedJournal(
+      'com.starrocks.journal.JournalException: failed to setup environment after retried 3 times\n LOG_CHECKSUM: Checksum invalid on read, log is likely invalid. Environment is invalid and must be closed.',
+    );
   }
 }
 

@@ -16,7 +16,7 @@ import { BadValue, FeConfig } from './fe-config.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import { keepHeartbeats } from './heartbeats.ts';
 import { splitHostPort } from './host-port.ts';
-import { Journal } from './journal.ts';
+import { DamagedJournal, Journal } from './journal.ts';
 import { log4jXml } from './log4j-xml.ts';
 import { type HostType, Metadata } from './metadata.ts';
 import { openMetaPort, openPorts } from './ports.ts';
@@ -55,7 +55,9 @@ function exit(message: string): never {
 process.on('SIGTERM', () => process.exit(143));
 process.on('SIGINT', () => process.exit(130));
 process.on('SIGUSR1', () => process.exit(138));
-process.on('uncaughtException', error => fail(error.stack ?? String(error)));
+process.on('uncaughtException', error =>
+  fail(error instanceof DamagedJournal ? error.message : (error.stack ?? String(error))),
+);
 
 function readFeConf(): Map<string, string> {
   const file = `${home}/conf/fe.conf`;

@@ -4,7 +4,12 @@ import { expect, it } from 'vitest';
 const SOURCE = '.github/actions/deploy/src/diagnose';
 
 /** In these, causes are brought about on machines. */
-const TESTS = ['test/e2e/diagnose.lab.test.ts', 'test/e2e/diagnose.sandbox.test.ts', 'test/e2e/wear.lab.test.ts'];
+const TESTS = [
+  'test/e2e/diagnose.lab.test.ts',
+  'test/e2e/diagnose.sandbox.test.ts',
+  'test/e2e/wear.lab.test.ts',
+  'test/e2e/rejoin.lab.test.ts',
+];
 
 /** Why no test does so for the others; causes.test.ts shows each of them its sign all the same. */
 const notMade: Readonly<Record<string, string>> = {
@@ -20,8 +25,6 @@ const notMade: Readonly<Record<string, string>> = {
   D_NOT_STARTED: 'whatever else Docker refuses, it refuses before a deploy has made a container',
   D_NEWER_META: 'the stand-in of an older release reads the journal of a newer one',
   D_META_UNREADABLE: 'the stand-in reads each metadata that it finds whole',
-  D_JOURNAL_DAMAGED: 'the stand-in has no checksums in its journal',
-  D_TABLETS_DAMAGED: 'the stand-in has no headers of tablets',
   D_LOST_LEADERSHIP: 'the FE that ends so is back before anybody asks',
   D_ROLE_CONFLICT: 'the stand-in does not compare the role of its metadata with that of its row',
   D_WRONG_MODE: 'the stand-in knows IP mode only, as this tool does',

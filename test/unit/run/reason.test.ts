@@ -26,14 +26,21 @@ function whyOf(mode: Verb, changes: Partial<RunInput>, event?: string): Promise<
 describe('the reason of a run', () => {
   const approved = encodeApproval({ format: 1, tree: '', digest: '', steps: [] });
 
-  it.each<[Verb]>([['restart'], ['reboot'], ['register'], ['drop'], ['stop'], ['start'], ['adopt'], ['unlock']])(
-    '%s is refused without one, and looks without one',
-    async mode => {
-      expect(await whyOf(mode, {})).toBe('E_NO_REASON');
-      expect(await whyOf(mode, { dryRun: true })).toBeNull();
-      expect(await whyOf(mode, { reason: ' it felt slow ' })).toBe('it felt slow');
-    },
-  );
+  it.each<[Verb]>([
+    ['restart'],
+    ['reboot'],
+    ['rejoin'],
+    ['register'],
+    ['drop'],
+    ['stop'],
+    ['start'],
+    ['adopt'],
+    ['unlock'],
+  ])('%s is refused without one, and looks without one', async mode => {
+    expect(await whyOf(mode, {})).toBe('E_NO_REASON');
+    expect(await whyOf(mode, { dryRun: true })).toBeNull();
+    expect(await whyOf(mode, { reason: ' it felt slow ' })).toBe('it felt slow');
+  });
 
   it('is asked of a deploy that a workflow is started for by hand, and that nobody approved', async () => {
     expect(await whyOf('deploy', {}, 'workflow_dispatch')).toBe('E_NO_REASON');

@@ -54,6 +54,9 @@ plan:
     E_OLDER_COPY:
       means: "A data folder holds an older copy than its node last ran with, as below the mount point of a missing disk."
       do: "Mount the disk, or see [older copies](disks.md#an-older-copy-of-the-data)."
+    E_ONLY_REPLICA:
+      means: "`rejoin` would move tablets aside that no other BE is known to have."
+      do: "Start the other BEs. See [rejoin](repair.md#let-a-broken-node-join-anew)."
     E_OTHER_STORAGE:
       means: "`cluster.yaml` names another bucket, or changes between a bucket and BEs."
       do: "Put the old `shared_data` back, or found a new cluster."
@@ -72,6 +75,9 @@ plan:
     E_REBOOT_RIGHTS:
       means: "The SSH user may not reboot the machine."
       do: "Log in as root, or set `ssh: { sudo: true }`."
+    E_REJOIN:
+      means: "`rejoin` is not for this node: it may still work, has no container or row, or its folder cannot be renamed."
+      do: "Follow the hint. See [rejoin](repair.md#let-a-broken-node-join-anew)."
     E_RENAMED:
       means: "Somebody has registered a node under another name than its address in `cluster.yaml`."
       do: "Give it its address back, with the statement that the hint shows."
@@ -814,7 +820,7 @@ diagnoses:
       do: "Deploy. If the pull fails, try `docker pull` there."
     D_JOURNAL_DAMAGED:
       means: "The FE's copy of the journal is damaged."
-      do: "If most other FEs run, stop it, move its metadata aside, and deploy."
+      do: "[Let it join anew](repair.md#let-a-broken-node-join-anew)."
     D_JVM:
       means: "The JVM refuses its options, or its heap is too small."
       do: "Correct `fe_java_options`, or raise `fe_heap`."
@@ -838,7 +844,7 @@ diagnoses:
       do: "Deploy: the FE joins again."
     D_META_UNREADABLE:
       means: "The metadata is damaged, or another release wrote it."
-      do: "Go back to the release that ran last. Or, if most other FEs run, stop it, move its metadata aside, and deploy."
+      do: "Go back to the release that ran last. Or [let it join anew](repair.md#let-a-broken-node-join-anew)."
     D_NEWER_META:
       means: "A newer release wrote a journal entry that this one cannot read."
       do: "Go back to the newer release, or set `ignore_unknown_log_id` until all FEs run."
@@ -925,7 +931,7 @@ diagnoses:
       do: "Allow `NOPASSWD` in `/etc/sudoers.d`."
     D_TABLETS_DAMAGED:
       means: "The headers of the BE's tablets are damaged."
-      do: "Stop it, move its storage aside, and see [lost disks](disks.md#a-be-has-lost-a-disk)."
+      do: "[Let it join anew](repair.md#let-a-broken-node-join-anew)."
     D_TOKEN:
       means: "Its metadata or storage has the token of another cluster."
       do: "Move that folder aside, and deploy."

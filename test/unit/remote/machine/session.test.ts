@@ -597,6 +597,58 @@ describeOnMachines(shells, 'a session in', shell => {
     expect((await s.observe()).be['starrocks-be']?.drain).toBeUndefined();
   });
 
+  describe('moving the storage of a BE aside', () => {
+    const STORAGE = 'data/be/storage';
+    const members = ['state/be/member', 'data/be/state/member'];
+    const aside = (m: Machine): OnHost => ({
+      kind: 'asideStorage',
+      host: at,
+      service: 'starrocks-be',
+      folders: [join(m.deploy, STORAGE)],
+    });
+    const having = (...files: string[]) => {
+      const m = machine(shell);
+      for (const file of [...members, ...files.map(one => `${STORAGE}/${one}`)]) {
+        mkdirSync(dirname(join(m.deploy, file)), { recursive: true });
+        writeFileSync(join(m.deploy, file), '7\n');
+      }
+      return m;
+    };
+    const listed = (m: Machine, folder = '') => readdirSync(join(m.deploy, STORAGE, folder)).sort();
+    const DATED = expect.stringMatching(/^starrocks-ha-moved\.aside-\d{8}T\d{6}Z$/);
+
+    it('keeps every file inside the folder, forgets the membership, and may be repeated', async () => {
+      const m = having('cluster_id', 'data/0/1.dat', '.hidden', 'lost+found/1');
+      const s = await locked(m);
+      await s.run(aside(m));
+      await s.run(aside(m));
+      expect(listed(m)).toEqual(['lost+found', DATED]);
+      expect(listed(m, listed(m)[1])).toEqual(['.hidden', 'cluster_id', 'data']);
+      expect(members.map(file => m.read(file))).toEqual([null, null]);
+      expect((await s.observe()).be['starrocks-be']).toMatchObject({ storage: 'empty', member: null });
+    });
+
+    it('finishes a move that a power loss has cut off, in the same folder', async () => {
+      const m = having('starrocks-ha-moved.aside/cluster_id', 'data/0/1.dat');
+      await (await locked(m)).run(aside(m));
+      expect(listed(m)).toEqual([DATED]);
+      expect(listed(m, listed(m)[0])).toEqual(['cluster_id', 'data']);
+    });
+
+    it('overwrites nothing, and then stays a member', async () => {
+      const m = having('starrocks-ha-moved.aside/cluster_id', 'cluster_id');
+      expect((await problemOf((await locked(m)).run(aside(m)))).message).toContain('cannot be moved aside');
+      expect([`${STORAGE}/cluster_id`, ...members].map(file => m.read(file))).toEqual(['7\n', '7\n', '7\n']);
+    });
+
+    it('never touches that of a running BE', async () => {
+      const m = having('cluster_id');
+      m.container('starrocks-be', BE_DIGEST);
+      expect((await problemOf((await locked(m)).run(aside(m)))).message).toContain('starrocks-be runs');
+      expect(listed(m)).toEqual(['cluster_id']);
+    });
+  });
+
   describe('forgetting lost disks', () => {
     const second = (m: Machine) => join(m.deploy, 'data/be/second');
     const forget = (...folders: string[]): OnHost => ({

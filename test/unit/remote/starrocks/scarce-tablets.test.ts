@@ -1,6 +1,6 @@
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
-import { countTabletsAtRiskByBe } from '#deploy/remote/starrocks/table-replicas.ts';
+import { countTabletsAtRiskByBe, findOtherReplicas } from '#deploy/remote/starrocks/table-replicas.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 
 let fe: FakeFe;
@@ -58,4 +58,37 @@ it('says nothing rather than something wrong if StarRocks sends rows with fewer 
     ],
   };
   expect(await observe()).toEqual({});
+});
+
+describe('the other replicas of the tablets of a BE', () => {
+  const ORDERS = 'ADMIN SHOW REPLICA STATUS FROM `shop`.`orders` WHERE STATUS != "MISSING"';
+  const VIEW = "SHOW PROC '/dbs/10/12/partitions'";
+  const tablet = (id: string, ...all: readonly string[]) => replicas(...all).map(row => ({ ...row, TabletId: id }));
+  const find = () => findOtherReplicas(ask, '1', { query_port: 9030, user: 'root', password: null, timeoutMs: 3000 });
+
+  it('are those that have missed no write, and each answer is given once', async () => {
+    answers[VIEW] = [partition('all', 3)];
+    answers[ORDERS] = [
+      ...tablet('4', '1 DEAD', '3 OK', '2 OK'),
+      ...tablet('5', '1 DEAD', '2 OK', '3 OK'),
+      ...tablet('6', '1 OK', '2 VERSION_ERROR', '3 DEAD'),
+      ...tablet('7', '4 OK'),
+    ];
+    expect(await find()).toEqual([
+      { table: 'shop.orders', on: ['2', '3'] },
+      { table: 'shop.orders', on: [] },
+    ]);
+  });
+
+  it('are none for a materialized view with one replica', async () => {
+    answers[VIEW] = [partition('new', 3), partition('old', 1)];
+    answers[ORDERS] = tablet('7', '4 OK');
+    expect(await find()).toEqual([{ table: 'shop.orders_by_day', on: [] }]);
+  });
+
+  it('are unknown if one table cannot be read', async () => {
+    answers[VIEW] = [partition('all', 3)];
+    answers[ORDERS] = { error: 'Unexpected exception: null' };
+    expect(await find()).toBeNull();
+  });
 });

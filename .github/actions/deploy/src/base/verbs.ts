@@ -97,6 +97,15 @@ const DESCRIPTIONS = {
     does: 'drop registered nodes that cluster.yaml no longer names',
     question: 'Drop them?',
   },
+  rejoin: {
+    ...byHand,
+    intent: 'rejoin',
+    startsServices: true,
+    isOneTask: true,
+    does: 'move the data of one broken FE or BE aside, and let it copy everything from the others',
+    page: 'repair.md#let-a-broken-node-join-anew',
+    question: 'Move its data aside?',
+  },
   verify: {
     kind: 'observe',
     intent: 'converge',
@@ -194,6 +203,7 @@ export const isReadOnlyVerb = (verb: Verb): boolean => ['observe', 'plan'].inclu
  * The task that a run gives the planner. `converge` is a whole deploy; each other intent is a single repair task.
  * - `converge`: make the cluster as declared.
  * - `restart`: restart every chosen node once, even if nothing differs.
+ * - `rejoin`: move the data of one broken node aside, and start it empty.
  * - `register`: add the nodes that run but are not registered.
  * - `drop`: drop the registered nodes that cluster.yaml no longer names.
  * - `stop`: stop the chosen nodes.
@@ -205,6 +215,7 @@ export const isReadOnlyVerb = (verb: Verb): boolean => ['observe', 'plan'].inclu
 export type PlannerIntent =
   | 'converge'
   | 'restart'
+  | 'rejoin'
   | 'register'
   | 'drop'
   | 'stop'

@@ -73,6 +73,9 @@ const causeFromCondition = (
 const emptyFolders: Symptom = ({ node }) =>
   hasLostData(node) ? `${emptiedStorageFolders(node).join(' and ')} is empty` : null;
 
+const rejoinAdvice = ({ node: { host, service } }: NodeEvidence): string =>
+  `Run \`npm run repair -- rejoin --hosts ${host.address} --service ${service.name} --reason damaged\`: it moves the data aside, and the node copies everything from the others.`;
+
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
 
@@ -243,7 +246,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
           ),
     ),
     cause: 'It cannot read its own metadata: a file is damaged, or another release wrote it.',
-    todo: 'Go back to the release that it last ran. If a majority of the other FEs runs, you can instead stop this FE, move its metadata folder aside (never delete it) and deploy: it joins again.',
+    todo: evidence =>
+      `If its release has just changed, go back to the one that it last ran. ${rejoinAdvice(evidence).replace('Run', 'Otherwise run')}`,
   },
   {
     code: 'D_JOURNAL_DAMAGED',
@@ -257,13 +261,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'Its copy of the journal is damaged, for example by a power loss or a failing disk.',
-    todo: 'If a majority of the other FEs runs, stop this FE, move its metadata folder aside (never delete it) and deploy: it joins again.',
+    todo: rejoinAdvice,
   },
   {
     code: 'D_TABLETS_DAMAGED',
     recognise: symptomOnlyForNodeKind('be', logLineSymptom(/init path failed, error=Corruption/)),
     cause: 'The headers of its tablets are damaged, for example by a power loss or a failing disk.',
-    todo: 'Stop this BE, move its storage folder aside (never delete it) and deploy, as for a lost disk.',
+    todo: rejoinAdvice,
   },
   {
     code: 'D_DATA_LOST',

@@ -3,8 +3,10 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { buildView, type ClusterView, initialRunProgress, type RunRequest } from '../planner/world/cluster-view.ts';
+import type { MachineOperation } from '../planner/world/machine-operations.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
+import { feFolderOnHost } from '../remote/machine/requests.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { type ConvergeResult, converge } from './converge.ts';
@@ -61,7 +63,7 @@ export async function applyPlan(
     ...jobs.notes,
     ...overdueLoadNotes(live.statements.loadWaits.overdue),
     ...samePasswordNotes(cluster, done.records),
-    ...oldDataNotes(done.records),
+    ...oldDataNotes(cluster, done.records),
   ];
   return { ...done, waiting: done.waiting ?? waiting, notes };
 }
@@ -94,13 +96,14 @@ const samePasswordNotes = ({ user }: ClusterJson, records: readonly StepRecord[]
     ? [`${user} and root have the same password. Give ${user} one of its own: \`npm run password\`.`]
     : [];
 
-/** Returns notes on where the old data of moved nodes remains, and how to delete it. This program never deletes it. */
-function oldDataNotes(records: readonly StepRecord[]): string[] {
+/** Returns notes on where the old data of nodes remains, and how to delete it. This program never deletes it. */
+function oldDataNotes(desired: ClusterJson, records: readonly StepRecord[]): string[] {
   const hosts = new Map<string, string[]>();
   for (const { step, outcome } of records) {
     for (const operation of outcome === 'done' ? step.operations : []) {
-      if (operation.kind !== 'leaveData') continue;
-      const command = `rm -rf ${operation.copies.map(({ aside }) => aside).join(' ')}`;
+      const left = operation.kind === 'sql' ? [] : foldersLeftBehind(desired, step, operation);
+      if (operation.kind === 'sql' || left.length === 0) continue;
+      const command = `rm -rf ${left.join(' ')}`;
       hosts.set(command, [...(hosts.get(command) ?? []), operation.host]);
     }
   }
@@ -108,4 +111,13 @@ function oldDataNotes(records: readonly StepRecord[]): string[] {
     ([command, on]) =>
       `The old data stays on ${addressRangeText(on)}, and nothing uses it. When you no longer want it, delete it there: \`${command}\`.`,
   );
+}
+
+/** Returns the paths, or patterns for the shell, under which move-data.sh leaves data that nobody uses any more. */
+function foldersLeftBehind({ hosts }: ClusterJson, { action }: Step, operation: MachineOperation): readonly string[] {
+  if (operation.kind === 'leaveData') return operation.copies.map(({ aside }) => aside);
+  if (operation.kind === 'asideStorage') return operation.folders.map(folder => `${folder}/starrocks-ha-moved.aside-*`);
+  if (operation.kind !== 'asideMetadata' || action !== 'rejoin') return [];
+  const here = hosts.filter(({ address }) => address === operation.host);
+  return here.map(host => `${feFolderOnHost(host, 'meta')}.aside-*-${operation.reason}`);
 }

@@ -1,7 +1,9 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
+import { backendToRejoin } from '../planner/rules/rejoin.ts';
 import { hasUnreadOrAutomaticBlacklists } from '../planner/world/blacklists.ts';
 import { type SetSettingsStatement, worldAfterSettingsChange } from '../planner/world/by-sql/settings.ts';
+import { type BeNode, buildView, EMPTY_RUN_PROGRESS, type RunRequest } from '../planner/world/cluster-view.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import { servicePlacementsOf } from '../planner/world/placement.ts';
 import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/setting-drift.ts';
@@ -26,6 +28,8 @@ export interface ClusterMachinesOptions {
   readonly password: string | null;
   /** Number of machines to connect to, and to upload to, at the same time. */
   readonly parallelism: number;
+  /** The task of the run, if it needs facts that others do not. */
+  readonly request?: RunRequest;
   /** Values that no output may show. */
   readonly secrets: readonly string[];
   /** Secret values, by the name of their environment variable. */
@@ -35,6 +39,8 @@ export interface ClusterMachinesOptions {
 /** The machines of one run, and the cluster that runs on them. */
 export class ClusterMachines implements FleetOperations {
   readonly #declared: readonly CompiledHost[];
+  /** Returns the BE that this run is to let join anew, while it does not answer. */
+  readonly #rejoining: (world: World) => BeNode | null;
   /** The machines by address. Each has its services from cluster.yaml, and those that are being removed from it. */
   readonly #hosts: Map<string, CompiledHost>;
   readonly connections: MachineConnections;
@@ -46,9 +52,13 @@ export class ClusterMachines implements FleetOperations {
 
   constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: ClusterMachinesOptions) {
     const { cluster, files } = desired;
-    const { service_secrets = {} } = rest;
+    const { service_secrets = {}, request } = rest;
     const { run, actor, commit, repository } = provenance;
     this.#declared = cluster.hosts;
+    this.#rejoining = world =>
+      request?.intent === 'rejoin'
+        ? backendToRejoin(buildView({ desired: cluster, world, request, memory: EMPTY_RUN_PROGRESS }))
+        : null;
     this.#signal = connection.signal;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
     this.connections = new MachineConnections({ cluster, connection, parallelism });
@@ -153,7 +163,10 @@ export class ClusterMachines implements FleetOperations {
         ? this.live.members.blacklists(world)
         : {},
     ]);
-    return { ...world, switches, ...blacklists };
+    // No step starts from a partial observation, so only a whole one needs to ask every table.
+    const rejoining = of === 'all' ? this.#rejoining(world) : null;
+    const told = rejoining === null ? cluster : await this.live.replicas.withOtherReplicas(cluster, rejoining);
+    return { ...world, cluster: told, switches, ...blacklists };
   }
 
   /**

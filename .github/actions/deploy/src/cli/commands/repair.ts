@@ -12,6 +12,7 @@ import {
 } from '../run-in-terminal.ts';
 
 export const RESTART_COMMAND = defineClusterCommand('restart', { group: 'byHand' });
+export const REJOIN_COMMAND = defineClusterCommand('rejoin', { group: 'byHand' });
 export const REGISTER_COMMAND = defineClusterCommand('register', { group: 'byHand' });
 export const DROP_COMMAND = defineClusterCommand('drop', { group: 'byHand' });
 export const STOP_COMMAND = defineClusterCommand('stop', { group: 'byHand' });

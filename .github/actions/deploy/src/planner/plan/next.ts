@@ -50,6 +50,7 @@ import {
   startRebootedFrontends,
 } from '../rules/reboot.ts';
 import { deselectMachinesWithProblems, problemsOfSkippedMachines, refusalsOfRun } from '../rules/refusals.ts';
+import { awaitCopiedTablets, refuseRejoin, rejoinNode } from '../rules/rejoin.ts';
 import {
   dropUndeclaredMembers,
   refuseNodesRegisteredByHostName,
@@ -185,6 +186,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     awaitStartedNodes,
     restartSelectedNodes,
   ],
+  rejoin: [refuseRejoin, rejoinNode, unblacklistHealthyBackends, awaitCopiedTablets],
   register: [
     refuse,
     awaitLeader,

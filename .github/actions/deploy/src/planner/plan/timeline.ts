@@ -48,6 +48,7 @@ const SECONDS: Readonly<Record<StepAction, number>> = {
   drain: 1,
   undrain: 1,
   forget: 10,
+  rejoin: 60,
   remove: 3,
   convert: 2,
   register: 6,

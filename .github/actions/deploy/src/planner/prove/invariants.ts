@@ -4,7 +4,7 @@ import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { majority, maxBackendsDown } from '../world/gates.ts';
 import { isTimedOutAnswer, missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
 import { type Operation, serviceStoppedBy, worldAfterOperation } from '../world/operation.ts';
-import { isProxyOrMonitoringService, servicePlacementsOf } from '../world/placement.ts';
+import { isProxyOrMonitoringService, nodeHostAndPort, servicePlacementsOf } from '../world/placement.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import {
   type BackendRow,
@@ -292,6 +292,8 @@ function wrongOperation(desired: ClusterJson, truth: SimulatedClusterState, oper
       return metadataLost(truth, operation.host);
     case 'forgetDisks':
       return dataGivenUp(desired, truth, operation);
+    case 'asideStorage':
+      return neededStorageViolations(desired, truth, operation);
     case 'reboot':
       return wrongReboot(truth, operation.host);
     default:
@@ -403,6 +405,30 @@ function dataGivenUp(
   );
   if (sick) return ['data is given up while another BE is away'];
   return own === undefined || scarce_without?.[own.id] === 0 ? [] : ['data is given up that other BEs may not have'];
+}
+
+/** Checks that a BE's data may move aside: another BE that works and has its data must have each of the tablets. */
+function neededStorageViolations(
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+  { host, service }: Extract<Operation, { kind: 'asideStorage' }>,
+): string[] {
+  const { cluster, hosts, leaving } = truth.world;
+  if (!cluster.known) return ['data moves aside while no leader says who else has it'];
+  const { backends, other_replicas } = cluster.value;
+  const newest = newestHeartbeat(backends);
+  const members = [desired.hosts, leaving]
+    .flatMap(all => servicePlacementsOf(all).backends)
+    .flatMap(place => backends.filter(row => isBackendAt(row, nodeHostAndPort(place))).map(row => ({ place, row })));
+  const own = members.find(({ place }) => place.key === nodeKey(host, service));
+  const holders = members.filter(({ place, row }) => {
+    const data = findReachedMachine(hosts, row.host)?.be[place.service.name];
+    return row !== own?.row && data?.lost === undefined && works(truth, place.key, row, newest);
+  });
+  const isElsewhere = other_replicas?.[own?.row.id ?? '']?.every(({ on }) =>
+    holders.some(({ row }) => on.includes(row.id)),
+  );
+  return isElsewhere === true ? [] : ['data moves aside that no other BE is known to have'];
 }
 
 function wrongStatement(

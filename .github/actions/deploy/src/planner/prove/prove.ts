@@ -29,7 +29,14 @@ import { stateKey } from './state-key.ts';
 import { nodeLeftBlacklisted } from './step-invariants.ts';
 
 /** The commands whose plans are proved, because they promise to keep the cluster up. `stop`, for example, does not. */
-const PROVED_INTENTS: ReadonlySet<PlannerIntent> = new Set(['converge', 'restart', 'register', 'drop', 'reboot']);
+const PROVED_INTENTS: ReadonlySet<PlannerIntent> = new Set([
+  'converge',
+  'restart',
+  'rejoin',
+  'register',
+  'drop',
+  'reboot',
+]);
 
 /** With more nodes, trying each fault at each point would take too long for a deploy. */
 const MOST_NODES = 24;

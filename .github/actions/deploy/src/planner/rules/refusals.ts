@@ -62,6 +62,7 @@ const TASK_BY_INTENT: Readonly<Record<PlannerIntent, RunTask>> = {
   converge: 'deploy',
   restart: 'restart',
   reboot: 'restart',
+  rejoin: 'restart',
   start: 'start',
   // These take nodes into the cluster or out of it, which must not happen to a BE whose disk is only missing.
   register: 'start',

@@ -18,6 +18,7 @@ import {
 } from './cluster-view.ts';
 import { isVoter } from './member-rows.ts';
 import { movedBackends } from './moved-machines.ts';
+import { whyDataIsNeeded } from './other-replicas.ts';
 import { followersByRole } from './quorum-by-roles.ts';
 import { type BackendRow, type FrontendRow, hasMetadataOfDroppedFe } from './world.ts';
 
@@ -101,6 +102,8 @@ const gates = {
    * With `disks_lost: true` in cluster.yaml, it suffices that the other BEs that this run can start are up.
    */
   'disks-spared': gate<OneNode>(disksSpared),
+  /** Each tablet of the BE has a complete, healthy replica on another BE that works. */
+  'replicas-elsewhere': gate<OneNode>(whyDataIsNeeded),
   /** The other followers that have their metadata and are up are a majority of all. */
   'intact-majority': gate<OneNode>(intactMajority),
 };

@@ -288,6 +288,16 @@ export const machineOperations = {
       return withBe(machine, service, { ...data, member: data.storage === 'empty' ? null : data.member });
     },
   }),
+  /**
+   * Move everything in the storage folders of a stopped BE into a dated folder inside each. The machine forgets that
+   * the BE was a member, so that it starts empty.
+   */
+  asideStorage: kind<OnService & Folders>({
+    text: 'moving aside the data of',
+    gate: ({ host, service }) => ({ kind: 'replicas-elsewhere', node: nodeKey(host, service) }),
+    after: (machine, { service }) => withEmptyStorage(machine, service, null),
+    between: (machine, { service }) => [withEmptyStorage(machine, service, machine.be[service]?.member ?? null)],
+  }),
   /** Copy the data of a BE into new folders while it runs. */
   copyData: kind<
     OnService & {
@@ -414,6 +424,11 @@ const withBe = (machine: ObservedMachine, service: ServiceName, data: BeData): O
   ...machine,
   be: { ...machine.be, [service]: data },
 });
+
+function withEmptyStorage(machine: ObservedMachine, service: ServiceName, member: string | null): ObservedMachine {
+  const { lost: _, ...data } = machine.be[service] ?? NO_DATA;
+  return withBe(machine, service, { ...data, ...NO_DATA, member });
+}
 
 const withContainer = (machine: ObservedMachine, service: string, change: Partial<Container>): ObservedMachine => ({
   ...machine,

@@ -10,6 +10,7 @@ const TITLES = {
   prepare: 'prepare HOST',
   found: 'found the cluster on HOST',
   join: 'join SERVICE on HOST',
+  rejoin: 'rejoin SERVICE on HOST',
   add: 'add SERVICE on HOST',
   start: 'start SERVICE on HOST',
   adopt: 'adopt SERVICE on HOST',

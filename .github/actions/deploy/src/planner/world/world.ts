@@ -501,6 +501,8 @@ export interface ClusterStatusRows {
    * lost a disk. A BE is left out if its number is unknown.
    */
   readonly scarce_without?: Readonly<Record<string, number>>;
+  /** By BackendId: where else the tablets of that BE are. Read only for `rejoin`; absent if that is unknown. */
+  readonly other_replicas?: Readonly<Record<string, readonly OtherReplicas[]>>;
   /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
   readonly wide_tables?: readonly TableWithTooManyReplicas[];
   readonly replicas?: number | null;
@@ -521,6 +523,14 @@ export interface ClusterStatusRows {
    * Global variables that cluster.yaml names, or once named. Absent if there are none, or if they could not be read.
    */
   readonly variables?: Readonly<Record<string, GlobalVariable>>;
+}
+
+/** Where else some tablets of one BE are. Tablets of one table with the same answer share an entry. */
+export interface OtherReplicas {
+  /** `database.table` */
+  readonly table: string;
+  /** BackendIds of the other BEs whose replica is complete and healthy, as far as the leader knows. */
+  readonly on: readonly string[];
 }
 
 export interface GlobalVariable {

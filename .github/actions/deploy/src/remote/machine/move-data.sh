@@ -283,8 +283,7 @@ do_leaveData() {
     if [ ! -e "$from" ]; then
       :
     elif is_mounted "$(real "$from")"; then
-      mkdir -p "$aside" &&
-        find "$from/" -mindepth 1 -maxdepth 1 ! -name starrocks-ha-moved\* ! -name lost+found -exec mv -n -t "$aside" {} +
+      mkdir -p "$aside" && own_files "$from" -exec mv -n -t "$aside" {} +
     else
       mv -nT "$(real "$from")" "$aside" && [ ! -e "$from" ]
     fi || die "$from cannot get the name $aside"
@@ -332,6 +331,33 @@ do_asideMetadata() {
   { mv -nT "$1" "$aside" && [ ! -e "$1" ] && mkdir -p "$1"; } || die "$1 cannot be moved aside"
   for one in joining founding refused; do rm -f "$dir/state/fe/$one" "$2/$one"; done
   printf '%s\n' "$aside"
+}
+
+# asideStorage SERVICE STATE COPY FOLDER...: moves what each folder holds into a dated folder inside it, because a disk may
+# be mounted there. Then forgets the membership. A later call finishes one that was cut off.
+do_asideStorage() {
+  service=$1 own=$2 copy=$3
+  shift 3
+  state=$(state_of "$service") || die "$state"
+  [ "$state" != running ] || die "$service runs: its data is not touched"
+  for folder; do
+    aside=$folder/starrocks-ha-moved.aside
+    [ -n "$(own_files "$folder" -print -quit 2>/dev/null)" ] || [ -e "$aside" ] || continue
+    mkdir -p "$aside" || die "$aside cannot be written"
+    # cluster_id goes first. Without it, the BE does not start on the rest, where it would delete files as garbage.
+    [ ! -e "$folder/cluster_id" ] || mv -n "$folder/cluster_id" "$aside/"
+    own_files "$folder" -exec mv -n -t "$aside" {} +
+    { [ -z "$(own_files "$folder" -print 2>&1)" ] && mv -nT "$aside" "$aside-$(date -u +%Y%m%dT%H%M%SZ)"; } ||
+      die "the data in $folder cannot be moved aside"
+  done
+  rm -f "$copy/member" "$own/member" || die "$own/member cannot be removed"
+}
+
+# own_files FOLDER ACTION...: runs that action of find for each thing that a node has put into the folder
+own_files() {
+  within=$1
+  shift
+  find "$within/" -mindepth 1 -maxdepth 1 ! -name 'starrocks-ha-moved*' ! -name lost+found "$@"
 }
 
 # retire MARKER STATE COPY FOLDER...: writes beside each folder who left it and when. Forgets the membership, so that a

@@ -153,6 +153,12 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     const names = lost.flatMap(folder => [basename(folder.container), folder.host]);
     return [service, serviceStateFolder(host, service), copyOf(host, service), ...names];
   },
+  asideStorage: ({ service, folders }, host) => [
+    service,
+    serviceStateFolder(host, service),
+    copyOf(host, service),
+    ...folders,
+  ],
   copyData: ({ service, tablets, folders }) => [service, SLICE_SECONDS, String(tablets), ...pairsOf(folders)],
   moveData: (operation, _, { cluster }) => [
     operation.service,

@@ -5,6 +5,7 @@ import type { UnhealthyTablet } from '../../planner/world/unhealthy-tablets.ts';
 import {
   type KnownOrUnknown,
   knownValue,
+  type OtherReplicas,
   type TableWithTooManyReplicas,
   unknownWithReason,
 } from '../../planner/world/world.ts';
@@ -249,6 +250,43 @@ async function countScarceInTable(
     for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + countTabletsAtRiskWithoutBe(id, rows, wanted));
   }
   return Object.fromEntries(counts);
+}
+
+/**
+ * Finds the other BEs that have the tablets of this one. The answer walks over every replica of the cluster.
+ * @returns null if the FE does not answer everything within the limit
+ */
+export async function findOtherReplicas(
+  ask: MachineRoute,
+  id: string,
+  options: FeQueryOptions,
+): Promise<readonly OtherReplicas[] | null> {
+  const found = await queryTablesOnLeader(
+    ask,
+    options,
+    () => true,
+    (sql, table) => otherReplicasInTable(sql, table, id),
+  );
+  return found?.flat() ?? null;
+}
+
+async function otherReplicasInTable(sql: SqlConnection, of: DataTable, id: string): Promise<OtherReplicas[]> {
+  if (of.materialized) {
+    // ADMIN SHOW REPLICA STATUS refuses materialized views. So the single replica of one may be on any BE.
+    const [table, replicas] = await fewestReplicas(sql, of);
+    return replicas < 2 ? [{ table, on: [] }] : [];
+  }
+  const replicas = (await sql.query(showReplicaStatusStatement(of, null))).map(row => {
+    const columns = new SqlRowReader('ADMIN SHOW REPLICA STATUS', row);
+    return { tablet: columns.text('TabletId'), be: columns.text('BackendId'), status: columns.text('Status') };
+  });
+  const places = [...groupBy(replicas, ({ tablet }) => tablet).values()]
+    .filter(all => all.some(({ be }) => be === id))
+    .map(all => all.flatMap(({ be, status }) => (be !== id && status === 'OK' ? be : [])).sort());
+  return [...new Map(places.map(on => [on.join(), on])).values()].map(on => ({
+    table: `${of.database}.${of.table}`,
+    on,
+  }));
 }
 
 /**

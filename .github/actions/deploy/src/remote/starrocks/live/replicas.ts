@@ -1,3 +1,4 @@
+import type { BeNode } from '../../../planner/world/cluster-view.ts';
 import type { UnhealthyTablet } from '../../../planner/world/unhealthy-tablets.ts';
 import {
   type ClusterStatusRows,
@@ -12,6 +13,7 @@ import {
 import type { LowReplicaTables } from '../survey-types.ts';
 import {
   countTabletsAtRiskByBe,
+  findOtherReplicas,
   findTablesDefinedWithFewReplicas,
   findTablesWithLowReplicaPartitions,
   findTablesWithTooManyReplicas,
@@ -61,6 +63,14 @@ export class LiveReplicas {
     const drains = backends.some(row => row.system_decommissioned && row.tablet_num > 0);
     const clone_error = drains ? await this.cloneError(ask.address) : null;
     return knownValue({ ...cluster.value, ...scarce, ...wide, ...(clone_error !== null && { clone_error }) });
+  }
+
+  /** Adds to the cluster's state which other BEs have the tablets of this one. That needs a statement for every table. */
+  async withOtherReplicas(cluster: World['cluster'], { row }: BeNode): Promise<World['cluster']> {
+    const ask = cluster.known ? this.#access.routes.ask(cluster.value.asked) : undefined;
+    if (!cluster.known || ask === undefined || row === null) return cluster;
+    const found = await findOtherReplicas(ask, row.id, this.#access.options);
+    return found === null ? cluster : knownValue({ ...cluster.value, other_replicas: { [row.id]: found } });
   }
 
   /** Finds the tables with one or two replicas. Works even if the user has no rights on those tables. */

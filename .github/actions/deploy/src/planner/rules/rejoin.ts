@@ -1,0 +1,233 @@
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import type { Problem } from '../../base/error.ts';
+import { describeFullDisk, formatGigabytes, MIN_META_FREE_BYTES } from '../conditions/disks.ts';
+import {
+  allBackends,
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  holdsNoTablets,
+  isComputeNode,
+  isFrontend,
+  isNodeDown,
+  isNodeUp,
+  isRunningOrRestarting,
+  isRunningWithLostData,
+  mayFrontendBeJoining,
+  peerFrontendsFor,
+} from '../world/cluster-view.ts';
+import { dataFoldersOf } from '../world/data-moves.ts';
+import { backendDataBytes, type SafetyGate, whyGateFails } from '../world/gates.ts';
+import type { Operation } from '../world/operation.ts';
+import { hasConfirmedTablets } from '../world/other-replicas.ts';
+import { undeclaredStorageFolders } from '../world/placement.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { refusalsOfRun } from './refusals.ts';
+import {
+  nodeProblem,
+  nodeStep,
+  planProblem,
+  refuseIfAnyProblems,
+  restartOperation,
+  runStepsDecisionOrNull,
+  stopOperation,
+} from './rule.ts';
+import { awaitNodes } from './start-nodes.ts';
+
+/*
+ * `rejoin` lets one broken node start empty, under its old name or id, and copy everything from the others. Its data
+ * moves aside, and its container stays as it is. A node that works is left alone, so the run may be repeated.
+ */
+
+const chosenNodes = (v: ClusterView): (FeNode | BeNode)[] =>
+  [...v.frontends, ...v.backends].filter(node => node.selected);
+
+/** Returns the chosen BE while it is down: the rules then need to know which other BEs have its tablets. */
+export function backendToRejoin(v: ClusterView): BeNode | null {
+  const [node, ...more] = chosenNodes(v);
+  return node !== undefined && more.length === 0 && !isFrontend(node) && isNodeDown(node) ? node : null;
+}
+
+export function refuseRejoin(v: ClusterView): PlannerDecision | null {
+  const chosen = chosenNodes(v);
+  const [node] = chosen;
+  if (node === undefined || chosen.length > 1 || v.request.hosts === null) {
+    const keys = chosen.map(({ key }) => key);
+    const message =
+      v.request.hosts === null
+        ? 'rejoin takes one node, and no host is chosen.'
+        : `rejoin takes one node, and ${keys.length === 0 ? 'none is' : `${abbreviateList(keys, 3)} are`} chosen.`;
+    const hint = 'Name one host that is not in maintenance (--hosts), and its service (--service).';
+    return refuseIfAnyProblems([planProblem('E_INPUT', null, message, hint)]);
+  }
+  // An empty storage folder is no obstacle here: a killed run leaves one, and the other BEs are checked anyway.
+  const unsafe = refusalsOfRun(v).filter(({ code }) => code !== 'E_STORAGE_LOST');
+  return refuseIfAnyProblems(unsafe.length > 0 ? unsafe : whyNodeIsUnfit(v, node));
+}
+
+const cannotRejoin = (node: ClusterNode, code: Problem['code'], why: string, hint: string): Problem[] => [
+  nodeProblem(node, code, `${node.key} cannot join anew: ${why}.`, hint),
+];
+
+function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Problem[] {
+  const unfit = (why: string, hint: string) => cannotRejoin(node, 'E_REJOIN', why, hint);
+  if (!isFrontend(node) && isComputeNode(node)) return unfit('a compute node has only a cache', 'Restart it.');
+  if (isUnderWay(v, node)) return [];
+  if (node.machine === null) return unfit('its machine does not answer', 'Make the machine reachable first.');
+  if (v.rows === null) {
+    const hint = 'Start the other followers first: `npm run repair -- diagnose` says why they are down.';
+    return cannotRejoin(node, 'E_NO_LEADER', 'no leader answers, so its data may be the newest', hint);
+  }
+  if (node.container === null) return unfit('it has no container', 'Deploy.');
+  if (node.row === null) return unfit('it is not registered', 'Deploy.');
+  const { mounts } = node.container;
+  const isMoved = dataFoldersOf(node.service).some(({ container, host }) => mounts[container] !== host);
+  if (isMoved || undeclaredStorageFolders(node.service, node.container).length > 0)
+    return unfit('cluster.yaml names other data folders than it has', 'Put the old folders back until it works again.');
+  if (isRunningWithLostData(node)) return unfit('it still runs', 'Deploy: that stops it. Then rejoin.');
+  if (node.answers !== true && !isNodeDown(node)) {
+    const stop = `npm run repair -- stop --hosts ${node.host.address} --service ${node.service.name}`;
+    return unfit('it runs, and may only be slow', `If it hangs, stop it first: \`${stop}\`.`);
+  }
+  return [];
+}
+
+/** Whether this run or a killed one has started the node without data, so that it only needs time. */
+function isUnderWay(v: ClusterView, node: ClusterNode): boolean {
+  if (v.memory.started[node.key] !== undefined || mayFrontendBeJoining(node)) return true;
+  if (node.machine === null || !isRunningOrRestarting(node)) return false;
+  const { fe, be } = node.machine;
+  if (node.service.kind === 'fe') return fe.meta === 'empty' && !fe.state.refused;
+  const data = be[node.service.name];
+  return data?.storage === 'empty' && data.member === null;
+}
+
+export function rejoinNode(v: ClusterView): PlannerDecision | null {
+  const [node] = chosenNodes(v);
+  if (node === undefined || isNodeUp(node, v.memory)) return null;
+  if (isUnderWay(v, node) || !isNodeDown(node)) {
+    const { fe_ready, be_ready } = v.desired.timeouts;
+    return awaitNodes([node], node.service.name, isFrontend(node) ? fe_ready : be_ready);
+  }
+  return isFrontend(node) ? rejoinFrontend(v, node) : rejoinBackend(v, node);
+}
+
+const dataFolders = ({ service }: ClusterNode): string[] => dataFoldersOf(service).map(({ host }) => host);
+
+function refuseUnmounted(node: ClusterNode): PlannerDecision | null {
+  const absent = dataFolders(node).filter(path => node.machine?.unmounted?.includes(path));
+  if (absent.length === 0) return null;
+  const why = `/etc/fstab has a disk for ${absent.join(' and ')}, and it is not mounted`;
+  return refuseIfAnyProblems(cannotRejoin(node, 'E_NOT_MOUNTED', why, 'Mount it: its data may be intact.'));
+}
+
+const rejoinWave = (node: ClusterNode, reason: string, aside: readonly Operation[], gates: readonly SafetyGate[]) =>
+  runStepsDecisionOrNull('let a node join anew', [
+    nodeStep(
+      node,
+      'rejoin',
+      reason,
+      [stopOperation(node), ...aside, restartOperation(node)],
+      [{ kind: 'already-down', node: node.key }, ...gates],
+    ),
+  ]);
+
+function rejoinFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
+  const { address: host } = node.host;
+  const majority: SafetyGate = { kind: 'intact-majority', node: node.key };
+  const why = whyGateFails(majority, v);
+  if (why !== null)
+    return refuseIfAnyProblems(cannotRejoin(node, 'E_QUORUM', why, 'Repair the other followers first.'));
+  const isEmpty = node.machine?.fe.meta === 'empty';
+  // The list of FEs comes first: the founding FE must never find itself empty and alone.
+  const operations: Operation[] = [
+    { kind: 'writeState', host, peers: peerFrontendsFor(v, host) },
+    ...(isEmpty ? [] : [{ kind: 'asideMetadata', host, reason: 'rejoin' } as const]),
+  ];
+  const reason = `its metadata ${isEmpty ? 'is empty' : 'moves aside'}, and it copies that of the leader`;
+  return (
+    refuseUnmounted(node) ??
+    refuseIfAnyProblems(metadataDiskProblems(v, node)) ??
+    rejoinWave(node, reason, operations, [majority])
+  );
+}
+
+function metadataDiskProblems(v: ClusterView, node: FeNode): Problem[] {
+  const { host, machine } = node;
+  if (machine === null) return [];
+  const [folder] = dataFolders(node);
+  if (machine.fe.meta !== 'empty' && machine.disks.some(({ path, mount }) => path === folder && mount === folder)) {
+    const hint = 'Stop the FE, move everything in that folder to another disk, and rejoin again.';
+    return cannotRejoin(node, 'E_REJOIN', `${folder} is a mount point, which cannot be renamed`, hint);
+  }
+  const full = describeFullDisk({ host, machine, fleet: v }, 'meta', MIN_META_FREE_BYTES);
+  const hint = `An FE needs ${formatGigabytes(MIN_META_FREE_BYTES)} beside its old and new metadata. Free some space there.`;
+  return typeof full === 'string' ? [nodeProblem(node, 'E_DISK_FULL', full, hint)] : [];
+}
+
+function rejoinBackend(v: ClusterView, node: BeNode): PlannerDecision | null {
+  const why = whyGateFails({ kind: 'replicas-elsewhere', node: node.key }, v);
+  const folders = dataFolders(node);
+  const aside: Operation = { kind: 'asideStorage', host: node.host.address, service: node.service.name, folders };
+  const reason = `its data moves aside, and it copies ${plural(node.row?.tablet_num ?? 0, 'tablet')} from other BEs`;
+  return (
+    refuseUnmounted(node) ??
+    refuseIfAnyProblems(why === null ? storageDiskProblems(v, node) : dataIsNeeded(v, node, why)) ??
+    rejoinWave(node, reason, [aside], [])
+  );
+}
+
+function dataIsNeeded(v: ClusterView, node: BeNode, why: string): Problem[] {
+  const refuse = (hint: string) => cannotRejoin(node, 'E_ONLY_REPLICA', why, hint);
+  if (v.rows?.other_replicas === undefined)
+    return refuse('The leader did not show all tables. Run again, with `--timeouts query=300` if they are many.');
+  const [early] = unconfirmedBackends(v);
+  if (early !== undefined) return refuse(`Run again in a minute: ${early.key} has yet to confirm its tablets.`);
+  return refuse(
+    'Start the other BEs that are down. If a table has no other replica, drop it, rejoin, and restore it from a backup.',
+  );
+}
+
+const unconfirmedBackends = (v: ClusterView): BeNode[] =>
+  allBackends(v).filter(node => isNodeUp(node, v.memory) && !holdsNoTablets(node) && !hasConfirmedTablets(node));
+
+/** StarRocks refuses writes to a BE whose disk has less than this share free (storage_flood_stage_usage_percent). */
+const RESERVE = 0.05;
+
+/** Checks that the new replicas fit beside the old data, because one full BE makes loads into the whole cluster fail. */
+function storageDiskProblems(v: ClusterView, node: BeNode): Problem[] {
+  const folders = dataFolders(node);
+  const own = node.machine?.disks.filter(({ path }) => folders.includes(path)) ?? [];
+  const disks = [...new Map(own.map(disk => [disk.mount ?? disk.path, disk])).values()];
+  const room = disks.reduce((sum, { free, total }) => sum + Math.max(0, free - total * RESERVE), 0);
+  const needs = expectedBytes(v, node);
+  if (needs <= room) return [];
+  return cannotRejoin(
+    node,
+    'E_DISK_FULL',
+    `it needs about ${formatGigabytes(needs)} beside its old data, and has room for ${formatGigabytes(room)}`,
+    `Free some space there. Other BEs have all its tablets, so you may stop it and empty ${folders.join(' and ')} yourself. Then rejoin again.`,
+  );
+}
+
+/** Returns the size of the BE's tablets. A new leader shows 0 for a dead BE: then the fullest other BE stands for it. */
+function expectedBytes(v: ClusterView, node: BeNode): number {
+  const bytesOf = ({ row }: BeNode): number => (row === null ? null : backendDataBytes(row)) ?? 0;
+  return node.row?.tablet_num === 0 ? 0 : bytesOf(node) || Math.max(...allBackends(v).map(bytesOf));
+}
+
+/**
+ * Waits until the leader has noticed which replicas the chosen BE lacks, and has had them copied. Does not wait for
+ * the copies while another BE is down, because the tablets then stay unhealthy.
+ */
+export function awaitCopiedTablets(v: ClusterView): PlannerDecision | null {
+  const [node] = chosenNodes(v);
+  if (node === undefined || isFrontend(node)) return null;
+  const wait = { kind: 'wait', hosts: [], service: null, limit_seconds: v.desired.timeouts.be_ready } as const;
+  if (!hasConfirmedTablets(node)) return { ...wait, reason: `${node.key} has reported its tablets twice` };
+  const left = v.rows?.unhealthy_tablets ?? null;
+  const isAnyDown = allBackends(v).some(one => one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.memory));
+  if (left === 0 || isAnyDown) return null;
+  return { ...wait, reason: 'StarRocks has copied the missing replicas', ...(left !== null && { tablets_left: left }) };
+}

@@ -1,0 +1,33 @@
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { allBackends, type BeNode, type ClusterView, isNodeUp } from './cluster-view.ts';
+
+/** A BE reports its tablets at its start and then every 60 s, so a report this long after the start is the second. */
+const SECOND_REPORT_MS = 50_000;
+
+const timeOf = (shown: string): number => Date.parse(`${shown.replace(' ', 'T')}Z`);
+
+/**
+ * Whether the leader knows which tablets the BE has. After a start with empty storage, the leader shows the old replicas
+ * as healthy until two reports have lacked them (Replica.deferReplicaDeleteToNextReport).
+ */
+export function hasConfirmedTablets({ row }: BeNode): boolean {
+  if (row?.reported === undefined || row.last_start_time === null) return false;
+  // A simulated BE has no times, and has reported.
+  return row.reported === 'now' || timeOf(row.reported) - timeOf(row.last_start_time) >= SECOND_REPORT_MS;
+}
+
+/**
+ * Returns why the cluster still needs the data of this BE, as one clause; null if each of its tablets has a complete,
+ * healthy replica on another BE that works.
+ */
+export function whyDataIsNeeded(v: ClusterView, { node: key }: { readonly node: string }): string | null {
+  const own = v.backends.find(node => node.key === key)?.row;
+  const found = own == null ? undefined : v.rows?.other_replicas?.[own.id];
+  if (found === undefined) return 'it is unknown which other BEs have its tablets';
+  const holders = allBackends(v).filter(node => isNodeUp(node, v.memory) && hasConfirmedTablets(node));
+  const working = new Set(holders.map(({ row }) => row?.id));
+  const needed = new Set(found.flatMap(({ table, on }) => (on.some(id => working.has(id)) ? [] : table)));
+  return needed.size === 0
+    ? null
+    : `no other BE that works is known to have all its tablets of ${abbreviateList([...needed].sort(), 3)}`;
+}
