@@ -146,6 +146,8 @@ export function repairedTables(
 ): NonNullable<ClusterState['databases']> {
   const staying = state.backends.filter(be => be.kind === 'backend' && !be.gone && !be.decommissioned);
   const repair = (table: WrittenTable): WrittenTable => {
+    // A copy needs a replica on a living BE.
+    if (aliveOf(state, table.backends).length === 0) return table;
     const free = staying.filter(be => serves(be) && !table.backends.includes(be.id)).map(({ id }) => id);
     const backends = table.backends.map(id => (staying.some(be => be.id === id) ? id : (free.shift() ?? id)));
     const stillBehind = ([id]: readonly [string, number]): boolean =>

@@ -42,10 +42,10 @@ const split = (key: string): [string, string] => {
   return [key.slice(0, at), key.slice(at + 1)];
 };
 
-export function worldWith(key: string, sickness: Sickness): World {
+export function worldWith(key: string, sickness: Sickness, well = healthy): World {
   const [address, service] = split(key);
   const { container = {}, machine = same => same, silence } = sickness;
-  const world = withMachine(healthy, address, before =>
+  const world = withMachine(well, address, before =>
     machine({
       ...before,
       containers: before.containers.flatMap(one =>
@@ -57,7 +57,7 @@ export function worldWith(key: string, sickness: Sickness): World {
       ),
     }),
   );
-  const rows = rowsOf(healthy);
+  const rows = rowsOf(well);
   const frontends = service === 'starrocks-fe' ? rowsWith(rows.frontends, address, sickness) : rows.frontends;
   const backends = service === 'starrocks-fe' ? rows.backends : rowsWith(rows.backends, address, sickness);
   return {

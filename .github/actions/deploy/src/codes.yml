@@ -781,7 +781,7 @@ diagnoses:
       do: "Start an NTP client."
     D_CLUSTER_ID:
       means: "Its data belongs to another cluster."
-      do: "Check the disk and the machine. If nobody needs the data, move it aside and deploy."
+      do: "If nobody needs that data, move the folders and files aside that `diagnose` names."
     D_CONF:
       means: "The node does not understand a line of its conf."
       do: "Correct `fe_conf` or `be_conf`."
@@ -808,7 +808,7 @@ diagnoses:
       do: "Start the FEs first."
     D_FE_PORTS_DIFFER:
       means: "The FEs have different ports."
-      do: "Set them in `defaults.ports`."
+      do: "Stop the FE with the other port, `drop` it, and deploy."
     D_HEALTH:
       means: "A health check has failed."
       do: "See [its entry](health-checks.md)."
@@ -847,7 +847,7 @@ diagnoses:
       do: "Go back to the release that ran last. Or [let it join anew](repair.md#let-a-broken-node-join-anew)."
     D_NEWER_META:
       means: "A newer release wrote a journal entry that this one cannot read."
-      do: "Go back to the newer release, or set `ignore_unknown_log_id` until all FEs run."
+      do: "Go back to the newer release, or set `metadata_ignore_unknown_operation_type` until all FEs run."
     D_NODE_TYPE:
       means: "A compute node is registered as a BE, or the reverse."
       do: "Drop that row, and deploy."
@@ -901,10 +901,10 @@ diagnoses:
       do: "Write the machine into its `/etc/hosts`."
     D_ROLE_CONFLICT:
       means: "The metadata has another role than the FE's row."
-      do: "Put the old role back, or change it in `cluster.yaml` and deploy."
+      do: "[Let it join anew](repair.md#let-a-broken-node-join-anew)."
     D_SECOND_CLUSTER:
       means: "An FE started empty, and founded a second cluster."
-      do: "Stop it, move its metadata aside, and deploy."
+      do: "Stop that FE, move its metadata and both files `member` aside, and deploy."
     D_SLOW:
       means: "The node did not answer in time."
       do: "Look again in a minute. Then read its logs, and restart it."
@@ -934,7 +934,7 @@ diagnoses:
       do: "[Let it join anew](repair.md#let-a-broken-node-join-anew)."
     D_TOKEN:
       means: "Its metadata or storage has the token of another cluster."
-      do: "Move that folder aside, and deploy."
+      do: "If nobody needs that data, move the folders and files aside that `diagnose` names."
     D_ULIMIT:
       means: "Docker may not raise the limits of the container."
       do: "Lower `ulimits`, or raise those of the Docker service."
@@ -949,10 +949,10 @@ diagnoses:
       do: "Deploy, or run `npm run repair -- register`."
     D_WRONG_FE_HOST:
       means: "`starrocks-be.env` names no FE of this cluster."
-      do: "Deploy, which puts the compiled file back."
+      do: "Stop the node, and deploy."
     D_WRONG_HELPER:
       means: "The helper of the FE is down, or no FE of this cluster."
-      do: "Deploy."
+      do: "Stop the node, and deploy."
     D_WRONG_MODE:
       means: "The FE started by IP address while its metadata has a name, or the reverse."
       do: "Write the hosts as `SHOW FRONTENDS` shows them: [names](cluster-yaml.md#host-names-fqdn-mode) or addresses."

@@ -1,3 +1,4 @@
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { DISK_FULL } from '#compiler/health/backend-checks.ts';
 import { CLOCK_MATCHES_FRONTENDS } from '../planner/conditions/clock.ts';
 import { fixForCondition, formatFixAdvice, type MachineCondition } from '../planner/conditions/condition.ts';
@@ -7,11 +8,13 @@ import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
 import {
+  type ClusterNode,
   emptiedStorageFolders,
   hasLostData,
   isContainerRunning,
   isRunningWithLostData,
 } from '../planner/world/cluster-view.ts';
+import { serviceStateFolder } from '../planner/world/placement.ts';
 import { errorAnswerOf } from '../planner/world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
@@ -73,8 +76,32 @@ const causeFromCondition = (
 const emptyFolders: Symptom = ({ node }) =>
   hasLostData(node) ? `${emptiedStorageFolders(node).join(' and ')} is empty` : null;
 
-const rejoinAdvice = ({ node: { host, service } }: NodeEvidence): string =>
-  `Run \`npm run repair -- rejoin --hosts ${host.address} --service ${service.name} --reason damaged\`: it moves the data aside, and the node copies everything from the others.`;
+const rejoinCommand = ({ host, service }: ClusterNode, reason: string): string =>
+  `\`npm run repair -- rejoin --hosts ${host.address} --service ${service.name} --reason ${reason}\``;
+
+const rejoinAdvice = ({ node }: NodeEvidence): string =>
+  `Run ${rejoinCommand(node, 'damaged')}: it moves the data aside, and the node copies everything from the others.`;
+
+/** Returns what starts a node that has no data left. `rejoin` first checks that the others have everything. */
+const startEmpty = ({ node }: NodeEvidence): string =>
+  node.row === null || node.container === null ? 'deploy' : `run ${rejoinCommand(node, 'empty')}`;
+
+const keepsSomeData = ({ node: { machine, service } }: NodeEvidence): boolean =>
+  machine?.be[service.name]?.storage === 'partial';
+
+/** The files `member` must go with the data, because they name the other cluster too. */
+function foreignDataAdvice(evidence: NodeEvidence): string {
+  const { host, service } = evidence.node;
+  const folders = (...uses: readonly string[]) =>
+    service.folders.flatMap(folder => (uses.includes(folder.use) ? folder.host : []));
+  const members = [serviceStateFolder(host, service.name), ...folders('state-copy')].map(state => `${state}/member`);
+  const paths = joinWithAnd([...folders('meta', 'storage'), ...members]);
+  return `Check that disk and machine are the right ones. If nobody needs that data, stop the container, move ${paths} aside by hand, and ${startEmpty(evidence)}.`;
+}
+
+/** A deploy only waits for a container that runs, so the node must stop before it gets the compiled files back. */
+const editedFilesAdvice = ({ node }: NodeEvidence): string =>
+  `Run \`docker stop ${node.service.name}\` on that machine, then deploy: that puts the compiled files back, and starts the node.`;
 
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
@@ -234,7 +261,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_NEWER_META',
     recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/UNKNOWN Operation Type/)),
     cause: 'A newer release wrote a journal entry that the release of this FE cannot read.',
-    todo: 'Go back to the newer release. Or set `ignore_unknown_log_id: true` in `fe_conf`, deploy, and remove it once all FEs run.',
+    todo: 'Go back to the newer release. Or set `metadata_ignore_unknown_operation_type: true` in `fe_conf`, deploy, and remove it once all FEs run.',
   },
   {
     code: 'D_META_UNREADABLE',
@@ -273,7 +300,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_DATA_LOST',
     recognise: evidence => (isRunningWithLostData(evidence.node) ? emptyFolders(evidence) : null),
     cause: 'It runs without the data that it had in a folder, so queries that read there may fail.',
-    todo: 'If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.',
+    todo: evidence =>
+      `If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.${keepsSomeData(evidence) ? '' : ` If it stays down, ${startEmpty(evidence)}.`}`,
   },
   {
     code: 'D_DATA_LOST',
@@ -282,7 +310,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         ? null
         : anySymptom(stillWaitingLogSymptom(/NOT STARTED: .*Is its disk mounted\?/), emptyFolders)(evidence),
     cause: 'It was part of this cluster, but a data folder of it is empty now.',
-    todo: 'If a disk is not mounted, mount it and restart the container. If the data is lost for good, deploy: the node starts without that data where the other nodes have it, and otherwise the deploy says what to do.',
+    todo: evidence =>
+      `If a disk is not mounted, mount it and restart the container. If the data is lost for good, ${keepsSomeData(evidence) ? 'deploy' : startEmpty(evidence)}: the node starts without that data if the other nodes have it.`,
   },
   {
     code: 'D_ROLE_CONFLICT',
@@ -291,13 +320,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(/current node role is \S+ not match|role.*not match with frontend recorded role/i),
     ),
     cause: 'Its metadata has another role than its row in SHOW FRONTENDS.',
-    todo: 'Put the old role back into cluster.yaml, or change it there and deploy.',
+    todo: rejoinAdvice,
   },
   {
     code: 'D_WRONG_MODE',
     recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/The FQDN of the parsed address/i)),
     cause: 'It was started with another host type (IP or FQDN) than the one in its metadata.',
-    todo: 'Write its `host` in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.',
+    todo: 'Write its `address` in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.',
   },
   {
     code: 'D_SECOND_CLUSTER',
@@ -308,7 +337,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     ),
     cause:
       'Two clusters exist: an FE of this one was once started with empty metadata and no helper, and founded its own.',
-    todo: 'Stop that FE, move its metadata folder aside by hand, and deploy: it joins again.',
+    todo: 'Stop that FE with `docker stop starrocks-fe`. Move its metadata folder aside by hand, and both files `member`: in state/fe, and in the state folder beside the metadata. Then deploy: it joins again.',
   },
   {
     code: 'D_CLUSTER_ID',
@@ -321,7 +350,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       clusterIdMismatchSymptom,
     ),
     cause: 'Its data belongs to another cluster.',
-    todo: 'Check that disk and machine are the right ones. If nobody needs that data, move the folder aside by hand and deploy.',
+    todo: foreignDataAdvice,
   },
   {
     code: 'D_TOKEN',
@@ -330,7 +359,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(/token is not equal with helper node|Unmatched run mode with helper node|Unmatched token/i),
     ),
     cause: 'Its token differs from that of this cluster: its metadata or storage comes from another cluster.',
-    todo: 'Move that folder aside by hand and deploy: it joins again.',
+    todo: foreignDataAdvice,
   },
   // --- Causes in a node's address, registration, ports or clock
   {
@@ -366,7 +395,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
     }),
     cause: 'FEs of one cluster have different ports: they ask each other on their own http_port and edit_log_port.',
-    todo: 'Set the FE ports in `defaults: ports:`, the same for all FEs.',
+    todo: 'Stop the FE with the other port, remove its row with `npm run repair -- drop --reason port`, and deploy.',
   },
   causeFromCondition(
     CLOCK_MATCHES_FRONTENDS,
@@ -434,7 +463,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'Its helper is not an FE of this cluster, is down, or is missing from its own metadata.',
-    todo: 'Deploy: it tells the machine which FEs exist, and starts an initialised FE without a helper.',
+    todo: editedFilesAdvice,
   },
   {
     code: 'D_LEADER_NOT_UP',
@@ -458,7 +487,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_WRONG_FE_HOST',
     recognise: symptomOnlyForNodeKind('be', wrongFeHostSymptom),
     cause: 'FE_HOST or FE_QUERY_PORT in its starrocks-be.env names no FE of this cluster.',
-    todo: 'Deploy: it puts the compiled file back; files on a machine are never edited by hand.',
+    todo: editedFilesAdvice,
   },
   {
     code: 'D_FE_NOT_READY',

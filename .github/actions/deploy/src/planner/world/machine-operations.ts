@@ -251,7 +251,7 @@ export const machineOperations = {
   restart: kind<OnContainer & Stops>({
     text: 'restarting',
     stops: true,
-    after: (machine, { service }) => withOlderCopies(restarted(machine, service)),
+    after: (machine, { service }) => withOlderCopies(withNewStartScript(restarted(machine, service), service)),
     between: (machine, { service }) => [withStoppedContainer(machine, service)],
   }),
   /** Remove the stopped container. Its folders stay. The host refuses while the container runs. */
@@ -424,6 +424,12 @@ const withBe = (machine: ObservedMachine, service: ServiceName, data: BeData): O
   ...machine,
   be: { ...machine.be, [service]: data },
 });
+
+/** The start script of an FE judges its metadata anew. It takes an empty folder once it knows other FEs. */
+const withNewStartScript = (machine: ObservedMachine, service: ServiceName): ObservedMachine =>
+  service === 'starrocks-fe' && machine.fe.meta === 'empty' && machine.fe.state.peers.length > 0
+    ? updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, refused: false } }))
+    : machine;
 
 function withEmptyStorage(machine: ObservedMachine, service: ServiceName, member: string | null): ObservedMachine {
   const { lost: _, ...data } = machine.be[service] ?? NO_DATA;

@@ -5,6 +5,7 @@ import type {
   BeService,
   CompiledHost,
   FeService,
+  ServiceName,
 } from '#compiler/contract/cluster-json.ts';
 import { auxiliaryServiceKinds, auxiliaryServiceName } from '#compiler/monitoring/service-kinds.ts';
 import { groupBy } from '../../base/group-by.ts';
@@ -129,3 +130,9 @@ export const backendPlacementOf = (
   backendsOf.get(row.host)?.find(place => place.service.ports.heartbeat_service_port === row.heartbeat_port);
 
 export const ROOT_USER = 'root';
+
+/**
+ * Returns the folder on a machine that holds this tool's state files for a service, such as `state/fe` or `state/be-1`.
+ */
+export const serviceStateFolder = (host: CompiledHost, name: ServiceName): string =>
+  `${host.deploy_dir}/state/${name.replace('starrocks-', '')}`;

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
-import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { becomeRootHint } from '../../planner/conditions/access.ts';
 import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
-import { allServicesOf, nodeServicesOf, openedPorts } from '../../planner/world/placement.ts';
+import { allServicesOf, nodeServicesOf, openedPorts, serviceStateFolder } from '../../planner/world/placement.ts';
 import {
   type DeployMarker,
   type LockOwner,
@@ -28,12 +28,6 @@ import { whyDockerIsUnfit } from './unfit-docker.ts';
 
 const foldersFor = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
   folders.filter(folder => folder.use === use).map(folder => folder.host);
-
-/**
- * Returns the folder on a machine that holds this tool's state files for a service, such as `state/fe` or `state/be-1`.
- */
-export const serviceStateFolder = (host: CompiledHost, name: ServiceName): string =>
-  `${host.deploy_dir}/state/${name.replace('starrocks-', '')}`;
 
 /**
  * Returns where a machine without an FE would have the spare copy of this tool's FE state files. The folder is next to

@@ -10,11 +10,10 @@ import {
 import type { DataMove } from '../../planner/world/data-moves.ts';
 import type { MachineOperation } from '../../planner/world/machine-operations.ts';
 import { stopsService } from '../../planner/world/operation.ts';
-import { nodeServicesOf } from '../../planner/world/placement.ts';
+import { nodeServicesOf, serviceStateFolder } from '../../planner/world/placement.ts';
 import { type DeployMarker, type LockOwner, UPGRADE_SETTING_NAMES } from '../../planner/world/world.ts';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
-import { serviceStateFolder } from './observation.ts';
 import rebootScript from './reboot.sh';
 import type { SessionRequest } from './request-channel.ts';
 

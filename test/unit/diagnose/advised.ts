@@ -1,0 +1,504 @@
+/** Troubles of a simulated cluster, each with what a person does who follows the advice of `diagnose`. */
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
+import { EMPTY_FE_DATA } from '#deploy/planner/world/build-world.ts';
+import type { StepAction } from '#deploy/planner/world/step.ts';
+import type { ObservedMachine, World } from '#deploy/planner/world/world.ts';
+import {
+  addedAgain,
+  rowsOf,
+  stopped,
+  withBackends,
+  withMachine,
+  withoutBackends,
+  withRows,
+} from '../planner/plan/worlds.ts';
+import { DAMAGED_HEADERS, DAMAGED_JOURNAL, FEW_FILES, WRONG_VALUE } from './failed-starts.ts';
+import { BE, FE, type Sickness } from './sick.ts';
+
+export const SICK = '10.0.0.2';
+
+type Yaml = Readonly<Record<string, unknown>>;
+
+/** What a person does next: write keys for the sick host into cluster.yaml, change something by hand, or run a verb. */
+export type Deed =
+  | { readonly writes: Yaml }
+  | { readonly byHand: (world: World, advice: string) => World }
+  | 'deploy'
+  | 'start'
+  | 'register'
+  | 'drop'
+  | 'rejoin';
+
+export interface Advised {
+  readonly code: Diagnosis['code'];
+  readonly what: string;
+  /** The node that the diagnosis is about, and its trouble. */
+  readonly node: string;
+  readonly sickness?: Sickness;
+  readonly world?: (world: World) => World;
+  /** The machine answers only if this is true of its entry. Until then, the run gets this error. */
+  readonly reached?: readonly [(host: CompiledHost) => boolean, string];
+  /** Keys of the sick host before the trouble. */
+  readonly had?: Yaml;
+  /** A deploy ends with a failure that names the next deed. */
+  readonly staysDown?: true;
+  /** The keys and commands of the advice that the deeds follow. */
+  readonly follows: readonly string[];
+  readonly deeds: readonly Deed[];
+  /** The steps that the runs take, apart from uploads. The model lets every running container recover, so they matter. */
+  readonly steps: readonly StepAction[];
+}
+
+const CRASHING = { state: 'restarting', health: 'starting', restarts: 9 } as const;
+const crashes = (log: string, more: Sickness = {}): Sickness => ({ container: CRASHING, log, ...more });
+const waits = (log: string, more: Sickness = {}): Sickness => ({ container: { health: 'starting' }, log, ...more });
+const neverStarted = (error: string): Sickness => ({
+  container: { state: 'created' },
+  end: { status: 'created', exit_code: 128, error },
+});
+
+const onMachine = (change: (machine: ObservedMachine, advice: string) => ObservedMachine): Deed => ({
+  byHand: (world, advice) => withMachine(world, SICK, machine => change(machine, advice)),
+});
+
+const stops = (name: string): Deed => ({ byHand: world => stopped(world, SICK, name) });
+
+const withoutBeImage = (machine: ObservedMachine): ObservedMachine => ({
+  ...machine,
+  containers: machine.containers.filter(({ service }) => service !== 'starrocks-be'),
+  images: Object.fromEntries(
+    Object.entries(machine.images).map(([name, id]) => [name, name.includes('/be-') ? null : id]),
+  ),
+});
+
+const edited = (file: string) => (machine: ObservedMachine) => ({
+  ...machine,
+  staged: [],
+  files: { ...machine.files, [file]: 'edited' },
+});
+
+const withFe =
+  (change: Partial<ObservedMachine['fe']>, state: Partial<ObservedMachine['fe']['state']> = {}) =>
+  (machine: ObservedMachine) => ({
+    ...machine,
+    fe: { ...machine.fe, ...change, state: { ...machine.fe.state, ...state } },
+  });
+
+const withBe = (data: NonNullable<ObservedMachine['be']['starrocks-be']>) => (machine: ObservedMachine) => ({
+  ...machine,
+  be: { 'starrocks-be': data },
+});
+
+const FOREIGN_FE = withFe({ cluster_id: '42' }, { member: '42' });
+const FOREIGN_BE = withBe({ storage: 'whole', cluster_id: '42', member: '42' });
+const EMPTIED_BE = withBe({ storage: 'empty', cluster_id: null, member: 'new' });
+
+/** The machine also remembers the other cluster in the files `member`. A person moves them only if the advice says so. */
+const memberAfter = (advice: string): string | null => (advice.includes('member') ? null : '42');
+const MOVES_METADATA = onMachine((machine, advice) =>
+  withFe({ ...EMPTY_FE_DATA }, { member: memberAfter(advice) })(machine),
+);
+const MOVES_STORAGE = onMachine((machine, advice) =>
+  withBe({ storage: 'empty', cluster_id: null, member: memberAfter(advice) })(machine),
+);
+
+/** The sick BE has tablets, and so have both others. */
+function withTablets(world: World): World {
+  const { backends } = rowsOf(world);
+  const own = backends.find(({ host }) => host === SICK)?.id ?? '';
+  const on = backends.flatMap(({ id }) => (id === own ? [] : id));
+  const holding = withBackends(world, SICK, { tablet_num: 30 });
+  return withRows(holding, rows => ({ ...rows, other_replicas: { [own]: [{ table: 'shop.orders', on }] } }));
+}
+
+const stoppedFes = (world: World): World => stopped(stopped(world, SICK, 'starrocks-fe'), '10.0.0.3', 'starrocks-fe');
+
+const LEADER = '10.0.0.1/starrocks-fe';
+const ENTRYPOINT = '2026-01-01T00:00:00Z be-entrypoint:';
+
+/** A trouble that a changed key ends, because the deploy then starts the node with it. */
+const byKey = (
+  code: Advised['code'],
+  node: string,
+  sickness: Sickness,
+  writes: Yaml,
+  ...follows: string[]
+): Advised => ({
+  code,
+  what: follows.join(', '),
+  node,
+  sickness,
+  follows,
+  deeds: [{ writes }, 'deploy'],
+  steps: ['start'],
+});
+
+/** A machine that the run reaches once its entry in cluster.yaml is right. */
+const bySsh = (
+  code: Advised['code'],
+  reached: NonNullable<Advised['reached']>,
+  had: Yaml,
+  writes: Yaml,
+  key: string,
+): Advised => ({
+  code,
+  what: key,
+  node: SICK,
+  reached,
+  had: { ssh: had },
+  follows: [key],
+  deeds: [{ writes: { ssh: writes } }, 'deploy'],
+  steps: [],
+});
+
+const OLD_HOST_KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`;
+const NO_LIMITS = neverStarted('error setting rlimit type 7: operation not permitted');
+const KILLED = { container: CRASHING, end: { status: 'restarting', exit_code: 137, oom_killed: true } };
+const OLD_JVM = crashes("Unrecognized VM option 'UseConcMarkSweepGC'");
+
+export const ADVISED: readonly Advised[] = [
+  {
+    code: 'D_IMAGE',
+    what: 'an image that is gone',
+    node: BE,
+    sickness: { machine: withoutBeImage },
+    follows: ['deploy'],
+    deeds: ['deploy'],
+    steps: ['add'],
+  },
+  byKey('D_ULIMIT', BE, NO_LIMITS, { ulimits: { nofile: 70_000 } }, 'ulimits'),
+  {
+    code: 'D_ULIMIT',
+    what: 'a higher limit of Docker',
+    node: BE,
+    sickness: NO_LIMITS,
+    follows: ['LimitNOFILE=1048576', 'sudo systemctl edit docker'],
+    deeds: ['deploy'],
+    steps: ['start'],
+  },
+  {
+    code: 'D_NOT_STARTED',
+    what: 'an error of Docker',
+    node: BE,
+    sickness: neverStarted('error mounting "/srv/a"'),
+    follows: ['deploy'],
+    deeds: ['deploy'],
+    steps: ['start'],
+  },
+  byKey('D_OPEN_FILES', BE, crashes(FEW_FILES), { ulimits: { nofile: 70_000 } }, 'ulimits.nofile'),
+  byKey(
+    'D_OPEN_FILES',
+    BE,
+    crashes(FEW_FILES),
+    { be_conf: { min_file_descriptor_number: 1024 } },
+    'be_conf',
+    'min_file_descriptor_number',
+  ),
+  byKey('D_OOM', BE, KILLED, { resources: { memory: '32G' } }, 'resources: { memory: … }'),
+  byKey('D_OOM', FE, KILLED, { resources: { fe_heap: '4G' } }, 'fe_heap'),
+  byKey('D_OOM', BE, KILLED, { be: { mem_limit: '8G' } }, 'mem_limit'),
+  {
+    code: 'D_OTHER_PROCESSOR',
+    what: 'an image for another processor',
+    node: BE,
+    sickness: crashes('exec /usr/bin/bash: exec format error'),
+    follows: ['docker rm -f', 'docker image rm -f', 'deploy'],
+    deeds: [onMachine(withoutBeImage), 'deploy'],
+    steps: ['add'],
+  },
+  byKey('D_CONF', BE, crashes(WRONG_VALUE), { be_conf: { be_service_threads: 32 } }, 'be_conf'),
+  byKey(
+    'D_CONF',
+    FE,
+    crashes('InvalidConfException: no such env variable: NOPE'),
+    { fe_conf: { qe_max_connection: 2048 } },
+    'fe_conf',
+  ),
+  byKey('D_JVM', FE, OLD_JVM, { fe_java_options: '-XX:+UseG1GC' }, 'fe_java_options'),
+  byKey(
+    'D_JVM',
+    FE,
+    crashes('java.lang.OutOfMemoryError: Java heap space'),
+    { resources: { fe_heap: '12G' } },
+    'fe_heap',
+  ),
+  {
+    code: 'D_DROPPED',
+    what: 'an FE that was dropped',
+    node: FE,
+    sickness: crashes('current node is not added to the cluster, will exit', { row: null }),
+    follows: ['deploy'],
+    deeds: ['deploy'],
+    steps: ['aside', 'join'],
+  },
+  {
+    code: 'D_DROPPED',
+    what: 'an FE that was dropped and added again',
+    node: FE,
+    sickness: crashes('current node is not added to the cluster, will exit'),
+    world: world => addedAgain(world, SICK),
+    follows: ['deploy'],
+    deeds: ['deploy'],
+    steps: ['aside', 'join'],
+  },
+  {
+    code: 'D_META_PARTIAL',
+    what: 'metadata without a journal',
+    node: FE,
+    sickness: waits('fe-entrypoint: NOT STARTED: /opt/starrocks/fe/meta is incomplete', {
+      machine: withFe({ meta: 'partial' }, { refused: true }),
+    }),
+    follows: ['deploy'],
+    deeds: ['deploy'],
+    steps: ['aside', 'join'],
+  },
+  {
+    code: 'D_NEWER_META',
+    what: 'a journal entry of a newer release',
+    node: FE,
+    sickness: crashes('Caused by: java.io.IOException: UNKNOWN Operation Type 10032'),
+    follows: ['metadata_ignore_unknown_operation_type: true', 'fe_conf', 'deploy'],
+    deeds: [{ writes: { fe_conf: { metadata_ignore_unknown_operation_type: true } } }, 'deploy'],
+    steps: ['start'],
+  },
+  {
+    code: 'D_META_UNREADABLE',
+    what: 'a damaged image',
+    node: FE,
+    sickness: crashes('load meta block 10 failed'),
+    follows: ['rejoin'],
+    deeds: ['rejoin'],
+    steps: ['rejoin'],
+  },
+  {
+    code: 'D_JOURNAL_DAMAGED',
+    what: 'a damaged journal',
+    node: FE,
+    sickness: crashes(DAMAGED_JOURNAL),
+    follows: ['rejoin'],
+    deeds: ['rejoin'],
+    steps: ['rejoin'],
+  },
+  {
+    code: 'D_TABLETS_DAMAGED',
+    what: 'damaged headers',
+    node: BE,
+    sickness: crashes(DAMAGED_HEADERS),
+    world: withTablets,
+    follows: ['rejoin'],
+    deeds: ['rejoin'],
+    steps: ['rejoin'],
+  },
+  {
+    code: 'D_DATA_LOST',
+    what: 'a BE that runs on an emptied disk',
+    node: BE,
+    sickness: { row: { alive: true }, answer: { known: true, value: true }, machine: EMPTIED_BE },
+    world: withTablets,
+    follows: ['deploy', 'rejoin'],
+    staysDown: true,
+    deeds: ['deploy', 'rejoin'],
+    steps: ['stop', 'rejoin'],
+  },
+  {
+    code: 'D_DATA_LOST',
+    what: 'a BE that does not start on an emptied disk',
+    node: BE,
+    sickness: { container: CRASHING, machine: EMPTIED_BE },
+    world: withTablets,
+    follows: ['rejoin'],
+    deeds: ['rejoin'],
+    steps: ['rejoin'],
+  },
+  {
+    code: 'D_DATA_LOST',
+    what: 'an FE that does not start without its metadata',
+    node: FE,
+    sickness: waits(
+      'fe-entrypoint: NOT STARTED: /opt/starrocks/fe/meta is empty, and this machine was part of cluster 77. Is its disk mounted?',
+      { machine: withFe({ meta: 'empty', cluster_id: null }, { refused: true, peers: [] }) },
+    ),
+    follows: ['rejoin'],
+    deeds: ['rejoin'],
+    steps: ['rejoin'],
+  },
+  {
+    code: 'D_ROLE_CONFLICT',
+    what: 'metadata of an observer',
+    node: FE,
+    sickness: crashes('current node role is OBSERVER not match with frontend recorded role FOLLOWER. will exit', {
+      machine: withFe({ role: 'OBSERVER' }),
+    }),
+    follows: ['rejoin'],
+    deeds: ['rejoin'],
+    steps: ['rejoin'],
+  },
+  {
+    code: 'D_SECOND_CLUSTER',
+    what: 'an FE that has founded its own',
+    node: FE,
+    sickness: { row: { err_msg: 'invalid cluster id' }, machine: FOREIGN_FE },
+    follows: ['docker stop', 'member', 'deploy'],
+    deeds: [stops('starrocks-fe'), MOVES_METADATA, 'deploy'],
+    steps: ['join'],
+  },
+  ...(['D_CLUSTER_ID', 'D_TOKEN'] as const).flatMap((code): Advised[] => {
+    const row = { err_msg: code === 'D_TOKEN' ? 'Unmatched token' : 'Unmatched cluster id' };
+    return [
+      {
+        code,
+        what: 'an FE of another cluster',
+        node: FE,
+        sickness: { row, machine: FOREIGN_FE },
+        follows: ['rejoin'],
+        deeds: [stops('starrocks-fe'), MOVES_METADATA, 'rejoin'],
+        steps: ['rejoin'],
+      },
+      {
+        code,
+        what: 'a BE of another cluster',
+        node: BE,
+        sickness: { row, machine: FOREIGN_BE },
+        world: withTablets,
+        follows: ['rejoin'],
+        deeds: [stops('starrocks-be'), MOVES_STORAGE, 'rejoin'],
+        steps: ['rejoin'],
+      },
+      {
+        code,
+        what: 'a BE of another cluster without a row',
+        node: BE,
+        sickness: { row: null, log: row.err_msg, machine: FOREIGN_BE },
+        follows: ['deploy'],
+        deeds: [stops('starrocks-be'), MOVES_STORAGE, 'deploy'],
+        steps: ['add'],
+      },
+    ];
+  }),
+  {
+    code: 'D_NODE_TYPE',
+    what: 'a row of the other kind',
+    node: BE,
+    sickness: { row: { err_msg: 'Unmatched node type!' }, answer: { known: true, value: true } },
+    follows: ['deploy'],
+    deeds: [{ byHand: world => withoutBackends(world, SICK) }, 'deploy'],
+    steps: ['register'],
+  },
+  {
+    code: 'D_FE_PORTS_DIFFER',
+    what: 'a row with another port',
+    node: FE,
+    sickness: { container: { state: 'exited' }, row: { edit_log_port: 9011 } },
+    follows: ['drop', 'deploy'],
+    deeds: ['drop', 'deploy'],
+    steps: ['drop', 'aside', 'join'],
+  },
+  {
+    code: 'D_QUORUM_LOST',
+    what: 'two stopped followers',
+    node: LEADER,
+    sickness: { silence: 'no FE answers' },
+    world: stoppedFes,
+    follows: ['start'],
+    deeds: ['start'],
+    steps: ['start', 'start'],
+  },
+  ...(['register', 'deploy'] as const).map(
+    (verb): Advised => ({
+      code: 'D_WAITS_TO_BE_ADDED',
+      what: verb,
+      node: BE,
+      sickness: { row: null, answer: { known: true, value: true } },
+      follows: [verb],
+      deeds: [verb],
+      steps: ['register'],
+    }),
+  ),
+  {
+    code: 'D_WRONG_HELPER',
+    what: 'an edited start script',
+    node: FE,
+    sickness: crashes('Do not specify the helper node to FE itself.', { machine: edited('run/bin/fe-entrypoint.sh') }),
+    follows: ['docker stop', 'deploy'],
+    deeds: [stops('starrocks-fe'), 'deploy'],
+    steps: ['start'],
+  },
+  {
+    code: 'D_WRONG_FE_HOST',
+    what: 'an edited env file',
+    node: BE,
+    sickness: waits(
+      `${ENTRYPOINT} waiting for the FE cluster, 5 s of 300 s: 10.0.0.9:9030 answers: ERROR 2003 (HY000)`,
+      { machine: edited('starrocks-be.env') },
+    ),
+    follows: ['docker stop', 'deploy'],
+    deeds: [stops('starrocks-be'), 'deploy'],
+    steps: ['start'],
+  },
+  ...(['start', 'deploy'] as const).map(
+    (verb): Advised => ({
+      code: 'D_STOPPED',
+      what: verb,
+      node: BE,
+      sickness: { container: { state: 'exited' } },
+      follows: [verb],
+      deeds: [verb],
+      steps: ['start'],
+    }),
+  ),
+  {
+    code: 'D_NOT_DEPLOYED',
+    what: 'a removed container',
+    node: BE,
+    sickness: { container: null },
+    follows: ['deploy'],
+    deeds: ['deploy'],
+    steps: ['add'],
+  },
+  bySsh(
+    'D_BASTION',
+    [({ ssh }) => ssh.bastion?.host === '10.0.0.9', 'Cannot reach 10.0.0.2 through the bastion'],
+    { bastion: { host: '10.0.0.8' } },
+    { bastion: { host: '10.0.0.9' } },
+    'ssh.bastion',
+  ),
+  bySsh(
+    'D_LOGIN',
+    [({ ssh }) => ssh.user === 'root', '10.0.0.2 does not let admin in with the key'],
+    { user: 'admin' },
+    { user: 'root' },
+    'ssh.user',
+  ),
+  bySsh('D_SSH_REFUSED', [({ ssh }) => ssh.port === 2222, 'ECONNREFUSED'], { port: 22 }, { port: 2222 }, 'ssh.port'),
+  bySsh(
+    'D_SUDO',
+    [({ ssh }) => !ssh.sudo, 'sudo on 10.0.0.2 asks for a password'],
+    { user: 'root', sudo: true },
+    { user: 'root' },
+    'sudo: true',
+  ),
+  bySsh(
+    'D_PERMISSION',
+    [({ ssh }) => ssh.sudo, 'The user admin may not look into /opt'],
+    { user: 'admin' },
+    { user: 'admin', sudo: true },
+    'ssh: { sudo: true }',
+  ),
+  bySsh(
+    'D_HOST_KEY',
+    [({ ssh }) => ssh.host_key === null, 'another machine answers'],
+    { host_key: OLD_HOST_KEY },
+    {},
+    'host_key',
+  ),
+  {
+    code: 'D_UNREACHABLE',
+    what: 'a machine that is away',
+    node: SICK,
+    reached: [() => false, 'connect ETIMEDOUT'],
+    follows: ['maintenance: true'],
+    deeds: [{ writes: { maintenance: true } }, 'deploy'],
+    steps: [],
+  },
+];
