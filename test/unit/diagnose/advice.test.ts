@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { collectNodeEvidence } from '#deploy/diagnose/evidence.ts';
@@ -83,12 +84,32 @@ describe('a person who follows the advice of diagnose has a healthy cluster agai
   });
 });
 
-/** These commands only show something. */
-const LOOKS = /^(?:logs|diagnose|doctor|lsattr|dmesg|df -h|free -h|ip address|grep .*|sudo du .*|docker pull)$/;
+/** These only show something, or are words to look for. */
+const LOOKS =
+  /^(?:logs|diagnose|doctor|lsattr|dmesg|df -h|free -h|ip address|grep .*|sudo du .*|docker pull|compaction)$/;
 
-/** The advice that a story follows on machines: code, pieces, file and title of the test. */
+/** The advice that a story follows on machines: code or health check, pieces, file and title of the test. */
 const IN_STORIES: readonly (readonly [string, readonly string[], string, string])[] = [
   ['D_OLD_ADDRESS', ['deploy'], 'new-address.lab', 'its BE keeps its id and its tablets, and its FE joins anew'],
+  [
+    'certificate',
+    ['restart'],
+    'wear.lab',
+    'warns of a certificate that runs out, until its FE has restarted with a new one',
+  ],
+  [
+    'tablet-versions',
+    ['tablet_max_versions', 'be_conf', 'deploy'],
+    'wear.lab',
+    'warns of many versions while loads still pass, until their limit is raised',
+  ],
+  ['connections', ['restart'], 'connections.lab', 'loses the connections of an FE that a person restarts'],
+  [
+    'connections',
+    ['qe_max_connection', 'fe_conf', 'deploy'],
+    'connections.lab',
+    'does not hold up the deploy that raises the limit, and costs no row',
+  ],
   ['D_HOST_KEY', ['trust'], 'terminal.sandbox', 'trusts them after a yes'],
 ];
 
@@ -100,11 +121,11 @@ const NOT_FOLLOWED: readonly (readonly [RegExp, string])[] = [
   [/^D_REVERSE_LOOKUP printf /, OUTSIDE],
   [/^D_SSH_REFUSED (systemctl start ssh|sshd)$/, OUTSIDE],
   [/^D_CLOCK sudo chronyc/, OUTSIDE],
+  [/^D_STORAGE_DISK DROP/, 'the stand-in keeps no data on its disks'],
   [/^D_WRONG_MODE address$/, 'a deploy refuses another form of address (E_RENAMED) before an FE can fail so'],
-  [/^D_(META|STORAGE)_DISK /, 'it is the way out of a health check'],
 ];
 
-/** Every advice: of the known causes of nodes, and of machines, which diagnose.ts has as plain text. */
+/** Every advice: of health checks that can fail, of the known causes of nodes, and of machines, which diagnose.ts has as plain text. */
 function allAdvice(): (readonly [code: string, advice: string])[] {
   const desired = declared();
   const evidence = [FE, BE].flatMap(key => {
@@ -114,6 +135,9 @@ function allAdvice(): (readonly [code: string, advice: string])[] {
   });
   const source = readFileSync('.github/actions/deploy/src/diagnose/diagnose.ts', 'utf8');
   return [
+    ...HEALTH_CHECKS.flatMap(({ name, code, fails, judge, wayOut }) =>
+      fails === undefined || judge === undefined ? [] : [[code ?? name, wayOut] as const],
+    ),
     ...KNOWN_CAUSES.flatMap(({ code, todo }) =>
       evidence.map(one => [code, typeof todo === 'string' ? todo : todo(one)] as const),
     ),

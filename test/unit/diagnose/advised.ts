@@ -3,7 +3,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import { EMPTY_FE_DATA } from '#deploy/planner/world/build-world.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
-import type { ObservedMachine, World } from '#deploy/planner/world/world.ts';
+import { knownValue, type ObservedMachine, type World } from '#deploy/planner/world/world.ts';
 import {
   addedAgain,
   rowsOf,
@@ -88,6 +88,20 @@ const withFe =
 const withBe = (data: NonNullable<ObservedMachine['be']['starrocks-be']>) => (machine: ObservedMachine) => ({
   ...machine,
   be: { 'starrocks-be': data },
+});
+
+const [META, STORAGE] = ['/opt/starrocks-ha/data/fe/meta', '/opt/starrocks-ha/data/be/storage'];
+const DISK = { total: 100e9, access: 'writable' } as const;
+
+const withFullDisk = (path: string) => (machine: ObservedMachine) => ({
+  ...machine,
+  disks: [{ ...DISK, path, free: 1e6, mount: '/' }],
+});
+
+/** A run observes the disks that cluster.yaml names. The model moves no data between them, so the full one is left out. */
+const withNewDisk = (path: string) => (machine: ObservedMachine) => ({
+  ...machine,
+  disks: [{ ...DISK, path, free: 90e9, mount: '/data1' }],
 });
 
 const FOREIGN_FE = withFe({ cluster_id: '42' }, { member: '42' });
@@ -207,6 +221,28 @@ export const ADVISED: readonly Advised[] = [
     deeds: [onMachine(withoutBeImage), 'deploy'],
     steps: ['add'],
   },
+  {
+    code: 'D_META_DISK',
+    what: 'a larger disk',
+    node: FE,
+    sickness: { container: CRASHING, machine: withFullDisk(META) },
+    follows: ['folders.fe_meta', 'deploy'],
+    deeds: [{ writes: { folders: { fe_meta: '/data1/meta' } } }, onMachine(withNewDisk('/data1/meta')), 'deploy'],
+    steps: ['start'],
+  },
+  {
+    code: 'D_STORAGE_DISK',
+    what: 'one more disk',
+    node: BE,
+    sickness: { container: CRASHING, machine: withFullDisk(STORAGE) },
+    follows: ['be.storage', 'deploy'],
+    deeds: [
+      { writes: { be: { storage: [{ path: STORAGE }, { path: '/data1/be' }] } } },
+      onMachine(withNewDisk('/data1/be')),
+      'deploy',
+    ],
+    steps: ['start'],
+  },
   byKey('D_CONF', BE, crashes(WRONG_VALUE), { be_conf: { be_service_threads: 32 } }, 'be_conf'),
   byKey(
     'D_CONF',
@@ -294,7 +330,7 @@ export const ADVISED: readonly Advised[] = [
     code: 'D_DATA_LOST',
     what: 'a BE that runs on an emptied disk',
     node: BE,
-    sickness: { row: { alive: true }, answer: { known: true, value: true }, machine: EMPTIED_BE },
+    sickness: { row: { alive: true }, answer: knownValue(true), machine: EMPTIED_BE },
     world: withTablets,
     follows: ['deploy', 'rejoin'],
     staysDown: true,
@@ -380,7 +416,7 @@ export const ADVISED: readonly Advised[] = [
     code: 'D_NODE_TYPE',
     what: 'a row of the other kind',
     node: BE,
-    sickness: { row: { err_msg: 'Unmatched node type!' }, answer: { known: true, value: true } },
+    sickness: { row: { err_msg: 'Unmatched node type!' }, answer: knownValue(true) },
     follows: ['deploy'],
     deeds: [{ byHand: world => withoutBackends(world, SICK) }, 'deploy'],
     steps: ['register'],
@@ -409,7 +445,7 @@ export const ADVISED: readonly Advised[] = [
       code: 'D_WAITS_TO_BE_ADDED',
       what: verb,
       node: BE,
-      sickness: { row: null, answer: { known: true, value: true } },
+      sickness: { row: null, answer: knownValue(true) },
       follows: [verb],
       deeds: [verb],
       steps: ['register'],

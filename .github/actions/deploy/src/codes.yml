@@ -76,7 +76,7 @@ plan:
       means: "The SSH user may not reboot the machine."
       do: "Log in as root, or set `ssh: { sudo: true }`."
     E_REJOIN:
-      means: "`rejoin` is not for this node: it may still work, has no container or row, or its folder cannot be renamed."
+      means: "`rejoin` is not for this node: it may still work, could not start, or lacks its container or row."
       do: "Follow the hint. See [rejoin](repair.md#let-a-broken-node-join-anew)."
     E_RENAMED:
       means: "Somebody has registered a node under another name than its address in `cluster.yaml`."

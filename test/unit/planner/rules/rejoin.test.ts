@@ -146,7 +146,8 @@ describe('rejoin of an FE', () => {
 
   it('is refused without room for new metadata', () => {
     const full = withDisk(brokenFe, { path: META, free: 4 * GB, total: 100 * GB });
-    expect(refusal(full, FE)).toMatchSnapshot({ code: 'E_DISK_FULL' });
+    expect(refusal(full, FE)?.code).toBe('E_DISK_FULL');
+    expect(refusal(full, FE, cluster([{}, { fe_conf: 'new' }, {}]))).toMatchSnapshot({ code: 'E_REJOIN' });
   });
 
   it('is refused if its folder cannot be renamed', () => {

@@ -1,6 +1,7 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { formatGigabytes } from '#compiler/health/health-check.ts';
+import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
 import type { Problem } from '../../base/error.ts';
-import { describeFullDisk, formatGigabytes, MIN_META_FREE_BYTES } from '../conditions/disks.ts';
 import {
   allBackends,
   type BeNode,
@@ -19,6 +20,7 @@ import {
 } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
 import { backendDataBytes, type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { whyNodeCouldNotStart } from '../world/health/cluster-health.ts';
 import type { Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
 import { undeclaredStorageFolders } from '../world/placement.ts';
@@ -148,22 +150,21 @@ function rejoinFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   const reason = `its metadata ${isEmpty ? 'is empty' : 'moves aside'}, and it copies that of the leader`;
   return (
     refuseUnmounted(node) ??
-    refuseIfAnyProblems(metadataDiskProblems(v, node)) ??
+    refuseIfAnyProblems(frontendMachineProblems(v, node)) ??
     rejoinWave(node, reason, operations, [majority])
   );
 }
 
-function metadataDiskProblems(v: ClusterView, node: FeNode): Problem[] {
-  const { host, machine } = node;
+function frontendMachineProblems(v: ClusterView, node: FeNode): Problem[] {
+  const { machine } = node;
   if (machine === null) return [];
   const [folder] = dataFolders(node);
   if (machine.fe.meta !== 'empty' && machine.disks.some(({ path, mount }) => path === folder && mount === folder)) {
     const hint = 'Stop the FE, move everything in that folder to another disk, and rejoin again.';
     return cannotRejoin(node, 'E_REJOIN', `${folder} is a mount point, which cannot be renamed`, hint);
   }
-  const full = describeFullDisk({ host, machine, fleet: v }, 'meta', MIN_META_FREE_BYTES);
-  const hint = `An FE needs ${formatGigabytes(MIN_META_FREE_BYTES)} beside its old and new metadata. Free some space there.`;
-  return typeof full === 'string' ? [nodeProblem(node, 'E_DISK_FULL', full, hint)] : [];
+  const trouble = whyNodeCouldNotStart(v, node);
+  return trouble === null ? [] : [nodeProblem(node, 'E_REJOIN', trouble.says, trouble.check.wayOut)];
 }
 
 function rejoinBackend(v: ClusterView, node: BeNode): PlannerDecision | null {
@@ -192,15 +193,19 @@ function dataIsNeeded(v: ClusterView, node: BeNode, why: string): Problem[] {
 const unconfirmedBackends = (v: ClusterView): BeNode[] =>
   allBackends(v).filter(node => isNodeUp(node, v.memory) && !holdsNoTablets(node) && !hasConfirmedTablets(node));
 
-/** StarRocks refuses writes to a BE whose disk has less than this share free (storage_flood_stage_usage_percent). */
-const RESERVE = 0.05;
+/** Returns the bytes that must stay free on a disk of this size, so that its BE takes loads. */
+const reserveOf = (total: number): number =>
+  Math.min(
+    total * (1 - defaultHealthSetting('storage_flood_stage_usage_percent') / 100),
+    defaultHealthSetting('storage_flood_stage_left_capacity_bytes'),
+  );
 
 /** Checks that the new replicas fit beside the old data, because one full BE makes loads into the whole cluster fail. */
 function storageDiskProblems(v: ClusterView, node: BeNode): Problem[] {
   const folders = dataFolders(node);
   const own = node.machine?.disks.filter(({ path }) => folders.includes(path)) ?? [];
   const disks = [...new Map(own.map(disk => [disk.mount ?? disk.path, disk])).values()];
-  const room = disks.reduce((sum, { free, total }) => sum + Math.max(0, free - total * RESERVE), 0);
+  const room = disks.reduce((sum, { free, total }) => sum + Math.max(0, free - reserveOf(total)), 0);
   const needs = expectedBytes(v, node);
   if (needs <= room) return [];
   return cannotRejoin(
