@@ -13,8 +13,6 @@ const UNRECORDED: Readonly<Record<string, string>> = {
   'ALTER STORAGE VOLUME … SET (…)': OBJECT_STORAGE,
   'CREATE STORAGE VOLUME IF NOT EXISTS … …': OBJECT_STORAGE,
   'CREATE STORAGE VOLUME … TYPE = … LOCATIONS = (…) COMMENT … PROPERTIES (…)': OBJECT_STORAGE,
-  'SELECT BE_ID, NAME, LABELS, VALUE FROM information_schema.be_metrics WHERE NAME IN (…)':
-    'the contract has not been recorded with it yet',
   'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots': OBJECT_STORAGE,
 };
 
