@@ -5,6 +5,7 @@ import { type Sample, sampleText, wantedValues } from '../wire/sample.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { hostPortText } from './host-port.ts';
+import { connections } from './kill.ts';
 import { countTablets, hasRoom } from './tablets.ts';
 
 /** The lines that a real leader of 4.1 sent, in its order: comments as they are, and samples. */
@@ -35,6 +36,7 @@ export function feMetrics(fe: FrontendProcess): () => string {
       ...known(state, isLeader),
       starrocks_fe_max_journal_id: position.index,
       starrocks_fe_edit_log_read: read,
+      starrocks_fe_connection_total: connections.size,
       starrocks_fe_unfinished_backup_job: (state?.backups ?? []).filter(one => one.counts_at === processOf(fe)).length,
     };
     const wanted = wantedValues();
