@@ -24,7 +24,7 @@ import {
   unknownWithReason,
   type World,
 } from '#deploy/planner/world/world.ts';
-import { addedAgain, emptyMachine } from '../unit/planner/plan/worlds.ts';
+import { addedAgain, emptyMachine, farBehind, withoutRoom, withWrongClock } from '../unit/planner/plan/worlds.ts';
 import type { Damage } from './recipe.ts';
 
 /** Returns the world after the damage; unchanged if the damage is not possible there. */
@@ -120,6 +120,12 @@ export function damaged(
       return onContainer(truth, at, (world, host, service) =>
         service === 'starrocks-fe' ? world : replaced(world, host, service),
       );
+    case 'no-room':
+      return onFrontend(truth, at, (world, host) => withoutRoom(desired, world, host));
+    case 'far-behind':
+      return onFrontend(truth, at, farBehind);
+    case 'wrong-clock':
+      return onFrontend(truth, at, withWrongClock);
     case 'reinstalled':
       return onContainer(truth, at, reinstalled);
     case 'older-copy':

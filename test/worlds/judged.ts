@@ -33,6 +33,10 @@ const DELIBERATE: ReadonlySet<string> = new Set([
   // Somebody has to mount a disk.
   'E_NOT_MOUNTED',
   'E_OLDER_COPY',
+  // Somebody has to make room, or to set a clock.
+  'E_DISK_FULL',
+  'E_CLOCK',
+  'E_CANNOT_START',
   // Only a person knows which machine had which address.
   'E_ADDRESS_ALIVE',
   'E_ADDRESS_MOVED',

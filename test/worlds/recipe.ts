@@ -77,6 +77,9 @@ export const DAMAGES = [
   'blacklisted',
   'reinstalled',
   'older-copy',
+  'no-room',
+  'far-behind',
+  'wrong-clock',
 ] as const;
 
 /**

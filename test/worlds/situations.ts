@@ -98,6 +98,8 @@ export const SITUATIONS: Readonly<Record<string, (met: Met) => boolean>> = {
       host => host.known && host.value.fe.state.joining === true && !host.value.fe.state.refused,
     ),
   'lost storage, refused': ({ codes }) => codes.has('E_STORAGE_LOST'),
+  'an FE without room, refused': ({ codes }) => codes.has('E_DISK_FULL'),
+  'a wrong clock, refused': ({ codes }) => codes.has('E_CLOCK'),
   'an older copy of data, refused': ({ codes }) => codes.has('E_OLDER_COPY'),
   'lost storage under a running BE': met => titled(met, 'stop a BE that has lost data'),
   'lost storage, replaced elsewhere': met => titled(met, 'drop BEs whose storage is gone'),

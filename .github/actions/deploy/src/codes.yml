@@ -21,6 +21,9 @@ plan:
     E_COMPUTE_NODES:
       means: "The cluster has a compute node that `cluster.yaml` does not name."
       do: "Write `cn: true` at its host."
+    E_CANNOT_START:
+      means: "A node runs, but could not start again, so it is not restarted."
+      do: "End the trouble that the message names, and run this again."
     E_DATA_MISSING:
       means: "A node is to start, restart or reboot, but one of its data folders has become empty."
       do: "Mount the disk. If the data is lost or moved, deploy."

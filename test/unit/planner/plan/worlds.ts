@@ -343,3 +343,26 @@ export const withDisksLost = (desired: ClusterJson, ...addresses: readonly strin
   ...desired,
   hosts: desired.hosts.map(host => (addresses.includes(host.address) ? { ...host, disks_lost: true } : host)),
 });
+
+/** The folder that the FE of this machine uses has 4 GB free, so that the FE runs on but could not start again. */
+export const withoutRoom = ({ hosts }: ClusterJson, world: World, address: string): World =>
+  withMachine(world, address, machine => {
+    const path = machine.containers.find(one => one.service === 'starrocks-fe')?.mounts['/opt/starrocks/fe/meta'];
+    const disks = path === undefined ? [] : [{ path, free: 4e9, total: 8e9, access: 'writable' } as const];
+    const isDeclared = hosts.some(host => host.address === address && host.fe?.folders[0]?.host === path);
+    return isDeclared ? { ...machine, disks } : { ...machine, former_disks: disks };
+  });
+
+/** The FE of this machine lives, and lacks a million entries of the journal, unless it leads. */
+export function farBehind(world: World, address: string): World {
+  if (!world.cluster.known) return world;
+  const { frontends, leader } = world.cluster.value;
+  const current = frontends.find(row => row.host === leader)?.replayed_journal_id || 1e6;
+  const rest = withFrontends(world, host => frontends.some(row => row.host === host && row.replayed_journal_id === 0), {
+    replayed_journal_id: current,
+  });
+  return withFrontends(rest, host => host === address && host !== leader, { replayed_journal_id: 1 });
+}
+
+export const withWrongClock = (world: World, address: string): World =>
+  withMachine(world, address, machine => ({ ...machine, clock_skew_ms: 40_000 }));

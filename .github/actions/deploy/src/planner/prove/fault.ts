@@ -25,6 +25,8 @@ export type SimulatedFault =
   | { readonly kind: 'metadata-lost'; readonly host: string }
   /** The disk of the FE's metadata is full. The FE ends, and cannot start until somebody frees space. */
   | { readonly kind: 'disk-full'; readonly host: string }
+  /** The same, but the FE has not noticed: it runs on and answers. */
+  | { readonly kind: 'disk-full-unnoticed'; readonly host: string }
   /** The leader temporarily gets no heartbeats from this node, although the node answers everybody else. */
   | { readonly kind: 'unheard'; readonly host: string; readonly port: number };
 
@@ -51,6 +53,8 @@ export function describeFault(fault: SimulatedFault): string {
       return `${fault.host} loses its metadata`;
     case 'disk-full':
       return `the metadata of ${fault.host} fills its disk`;
+    case 'disk-full-unnoticed':
+      return `the metadata of ${fault.host} fills its disk, and the FE runs on`;
     case 'unheard':
       return `the leader does not hear of ${hostPort(fault.host, fault.port)} for a while`;
   }
@@ -65,7 +69,9 @@ export function possibleFaults({ world }: SimulatedClusterState): SimulatedFault
       ...running.map((service): SimulatedFault => ({ kind: 'crash', host, service })),
       ...(running.length > 0 ? [{ kind: 'host-down', host } as const] : []),
       ...(answer.value.fe.meta === 'whole' ? [{ kind: 'metadata-lost', host } as const] : []),
-      ...(running.includes('starrocks-fe') ? [{ kind: 'disk-full', host } as const] : []),
+      ...(running.includes('starrocks-fe')
+        ? (['disk-full', 'disk-full-unnoticed'] as const).map(kind => ({ kind, host }))
+        : []),
     ];
   });
   const silent = ({ host }: FrontendRow): boolean => {
@@ -105,8 +111,12 @@ export function injectFault(
       );
       return { ...truth, world: worldAfterHeartbeats(desired, wiped) };
     }
-    case 'disk-full':
-      return { ...truth, world: worldAfterHeartbeats(desired, withoutRoom(truth.world, desired, fault.host)) };
+    case 'disk-full': {
+      const world = exited(withoutRoom(truth.world, desired, fault.host), fault.host, 'starrocks-fe');
+      return { ...truth, world: worldAfterHeartbeats(desired, world) };
+    }
+    case 'disk-full-unnoticed':
+      return { ...truth, world: withoutRoom(truth.world, desired, fault.host) };
     case 'unheard':
       return { ...truth, world: withoutBeats(truth.world, fault) };
   }
@@ -141,7 +151,7 @@ function withoutRoom(world: World, desired: ClusterJson, host: string): World {
   const fe = desired.hosts.find(one => one.address === host)?.fe;
   const folders = fe?.folders.filter(folder => folder.use === 'meta') ?? [];
   const full = folders.map(folder => ({ path: folder.host, free: 0, total: 1, access: 'writable' as const }));
-  return updateMachine(exited(world, host, 'starrocks-fe'), host, machine => ({ ...machine, disks: full }));
+  return updateMachine(world, host, machine => ({ ...machine, disks: full }));
 }
 
 /**

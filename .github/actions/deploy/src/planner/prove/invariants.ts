@@ -14,6 +14,7 @@ import {
   findReachedMachine,
   hasMetadataOfDroppedFe,
   isBackendAt,
+  isNodeResponding,
   nodeKey,
   type World,
 } from '../world/world.ts';
@@ -29,6 +30,7 @@ import {
   upgradeOrderViolations,
   wrongDataViolations,
 } from './step-invariants.ts';
+import { failedChecksOfFrontend } from './unfit-frontends.ts';
 
 /** Returns one sentence for each safety invariant that running these steps in parallel would break; [] if none. */
 export function invariantViolations(
@@ -124,8 +126,14 @@ function quorumLost(desired: ClusterJson, truth: SimulatedClusterState, steps: r
   const stops = nodesTakenDown(desired, truth, operations);
   const left = up.filter(row => !stops.has(nodeKey(row.host, 'starrocks-fe'))).length;
   const needed = majority(voters.length);
-  if (left === up.length || up.length < needed || left >= needed) return [];
-  return [`the majority of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
+  if (left === up.length || up.length < needed) return [];
+  if (left < needed)
+    return [`the majority of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
+  const sound = up.filter(row => failedChecksOfFrontend(desired, truth.world, row.host, 'mounted').length === 0);
+  const kept = sound.filter(row => !stops.has(nodeKey(row.host, 'starrocks-fe'))).length;
+  return kept === sound.length || kept >= needed
+    ? []
+    : [`the majority rests on followers that fail a health check: ${kept} of ${voters.length} would be sound`];
 }
 
 /** Like `quorumLost`, for FEs that lead and follow but show no rows, because they have no free connection. */
@@ -267,6 +275,7 @@ function stepViolations(desired: ClusterJson, truth: SimulatedClusterState, step
       ...wrongOperation(desired, { ...truth, world }, operation),
       ...(operation.kind === 'sql' ? wrongStatement(desired, { ...truth, world }, operation, step) : []),
       ...joinCutOff(desired, truth, operation),
+      ...cannotComeBack(desired, truth, operation),
     ];
     world = worldAfterOperation(operation, desired, world);
     return wrong.map(what => `${stepTitle(step)}: ${what}`);
@@ -299,6 +308,17 @@ function wrongOperation(desired: ClusterJson, truth: SimulatedClusterState, oper
     default:
       return [];
   }
+}
+
+/** Reports an FE that works before the step, and whose start or boot a health check rules out. */
+function cannotComeBack(desired: ClusterJson, { world }: SimulatedClusterState, operation: Operation): string[] {
+  const { kind } = operation;
+  if (kind !== 'reboot' && ((kind !== 'activate' && kind !== 'restart') || operation.service !== 'starrocks-fe'))
+    return [];
+  if (!isNodeResponding(world.answers, nodeKey(operation.host, 'starrocks-fe'))) return [];
+  return failedChecksOfFrontend(desired, world, operation.host, kind === 'activate' ? 'declared' : 'mounted')
+    .filter(({ costsFrontend }) => costsFrontend === 'start')
+    .map(({ name }) => `an FE stops that could not start again, because it fails the check ${name}`);
 }
 
 function wrongReboot({ world }: SimulatedClusterState, host: string): string[] {

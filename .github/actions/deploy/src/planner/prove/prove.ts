@@ -368,7 +368,7 @@ function statesAfterFaults(desired: ClusterJson, state: State): State[] {
     ...state,
     ...injectFault(fault, desired, state),
     faults: state.faults - 1,
-    wounded: state.wounded || fault.kind === 'metadata-lost' || fault.kind === 'disk-full',
+    wounded: state.wounded || fault.kind === 'metadata-lost' || fault.kind.startsWith('disk-full'),
     came: { from: state, by: describeFault(fault) },
   }));
 }

@@ -85,8 +85,8 @@ function answerText(world: SimulatedClusterState['world'], address: string, serv
 const kindOfHost = (host: CompiledHost): string =>
   `${host.location}${[...host.be, ...(host.tools ?? [])].map(one => one.digest)}`;
 
-const frontendText = ({ role, alive, join, last_heartbeat, version }: FrontendRow): string =>
-  `${role[0]}${Number(alive)}${Number(join)}${Number(last_heartbeat !== null)}${version}`;
+const frontendText = ({ role, alive, join, last_heartbeat, version, replayed_journal_id }: FrontendRow): string =>
+  `${role[0]}${Number(alive)}${Number(join)}${Number(last_heartbeat !== null)}${version} ${replayed_journal_id}`;
 
 function backendText(row: BackendRow): string {
   const { heartbeat_port, alive, system_decommissioned, tablet_num, version, location, registered = '' } = row;

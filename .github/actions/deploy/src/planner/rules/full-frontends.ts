@@ -7,7 +7,6 @@ import {
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates.ts';
-import { whyNodeCouldNotStart } from '../world/health/cluster-health.ts';
 import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { errorAnswerOf, isAtConnectionLimit } from '../world/world.ts';
@@ -18,6 +17,7 @@ import {
   restartWithNewContainerDefinition,
   runStepsDecisionOrNull,
 } from './rule.ts';
+import { whyNodeCouldNotStartAgain } from './start-again.ts';
 
 const RESTART_ORDER = ['OBSERVER', 'FOLLOWER', 'LEADER'] as const;
 
@@ -31,7 +31,7 @@ export function restartOneFullFrontend(v: ClusterView): PlannerDecision | null {
   const running = v.frontends.filter(isContainerRunning);
   if (!running.every(({ key }) => isAtConnectionLimit(v.world, key))) return null;
   const roleOf = ({ key }: FeNode) => errorAnswerOf(v.world, key)?.role;
-  const due = running.filter(node => isDueToRestart(v, node) && whyNodeCouldNotStart(v, node) === null);
+  const due = running.filter(node => isDueToRestart(v, node) && whyNodeCouldNotStartAgain(v, node) === null);
   const [node] = RESTART_ORDER.flatMap(role => due.filter(one => roleOf(one) === role));
   if (node === undefined) return null;
   const gate: SafetyGate = { kind: 'quorum-by-roles', address: node.host.address };

@@ -33,6 +33,7 @@ import {
   stopOperation,
   waitOrPostpone,
 } from './rule.ts';
+import { postponeIfCouldNotStartAgain } from './start-again.ts';
 import { isFrontendWithoutMetadata } from './start-nodes.ts';
 
 /** Whether an earlier run was killed before it had rebooted all its machines. */
@@ -209,7 +210,9 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
     return waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped for the reboot');
   }
   const leader = frontend === undefined ? null : leaderThatNeeds(v, frontend);
-  const held = leader === null ? null : postponeIfLeaderCannotStop(leader);
+  const held =
+    postponeIfCouldNotStartAgain(v, leader === null ? nodes : [...nodes, leader]) ??
+    (leader === null ? null : postponeIfLeaderCannotStop(leader));
   if (held !== null) return held;
   const outage = outages.length > 0 ? outages.join(' and of ') : null;
   const { before = '' } = v.request;

@@ -359,8 +359,8 @@ const emptyByAnotherName: Refusal = v =>
   });
 
 /**
- * The guards of all runs, by the task from which on they apply. Whether the cluster can spare a node, and whether that
- * node could start again, is checked for each step: see `world/gates.ts`.
+ * The guards of all runs, by the task from which on they apply. Each step has two more: whether the cluster can
+ * spare its node (`world/gates.ts`), and whether that node could start again (`start-again.ts`).
  */
 const GUARDS: Readonly<Record<RunTask, readonly Refusal[]>> = {
   anything: [

@@ -20,6 +20,7 @@ import {
   votingFrontendRows,
   whyGateFails,
 } from '../world/gates.ts';
+import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { memberEndpoint } from '../world/member-rows.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
@@ -41,6 +42,7 @@ import {
   stopOperation,
   waitOrPostpone,
 } from './rule.ts';
+import { whyNodeCouldNotStartAgain } from './start-again.ts';
 
 /**
  * Refuses `register` and `drop` if a declared node is registered under a host name. Both commands match nodes by
@@ -95,22 +97,31 @@ export function stopSelectedNodes(v: ClusterView): PlannerDecision | null {
   return whole ? stopAll(v, backends, frontends) : (stopBackend(v, backends) ?? stopFrontend(v, frontends));
 }
 
-const stopStep = (node: ClusterNode, reason: string, gates: readonly SafetyGate[] = []): Step =>
-  nodeStep(node, 'stop', reason, [stopOperation(node)], gates);
+const stopStep = (v: ClusterView, node: FeNode | BeNode, reason: string, gates: readonly SafetyGate[] = []): Step =>
+  nodeStep(node, 'stop', withWarning(v, node, reason), [stopOperation(node)], gates);
+
+/**
+ * Adds to the reason of a stop that the node could not start again. That refuses nothing: `stop` promises no start, and
+ * a person may need it to repair the very disk, or before the power goes off.
+ */
+function withWarning(v: ClusterView, node: FeNode | BeNode, reason: string): string {
+  const why = whyNodeCouldNotStartAgain(v, node);
+  return why === null ? reason : `${reason}, although it could not start again. ${why.says.replace(/\.$/, '')}`;
+}
 
 /** Stops the whole cluster. All BEs stop first and together, so that none accepts writes that the others miss. */
 function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonly FeNode[]): PlannerDecision | null {
   const reason = 'the whole cluster is stopped';
-  const stop = (title: string, nodes: readonly ClusterNode[]) =>
+  const stop = (title: string, nodes: readonly (FeNode | BeNode)[]) =>
     runStepsDecisionOrNull(
       title,
-      nodes.map(node => stopStep(node, reason)),
+      nodes.map(node => stopStep(v, node, reason)),
     );
   const leader = runningLeader(v);
   if (leader === null) return stop('stop the BEs', backends) ?? stop('stop the FEs', frontends);
   const needed = followersThatLeaderNeeds(v, leader, frontends);
   const spare = frontends.filter(node => node !== leader && !needed.includes(node));
-  const last = [...frontends.filter(node => node === leader), ...needed].map(node => stopStep(node, reason));
+  const last = [...frontends.filter(node => node === leader), ...needed].map(node => stopStep(v, node, reason));
   return (
     (needed.length > 0 ? postponeIfLeaderCannotStop(leader) : null) ??
     stop('stop the BEs', backends) ??
@@ -123,7 +134,7 @@ function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonl
 function followersThatLeaderNeeds(v: ClusterView, leader: FeNode, frontends: readonly FeNode[]): FeNode[] {
   const voters = votingFrontendRows(v);
   const followers = frontends.filter(node => node !== leader && voters.some(row => row === node.row));
-  const up = followers.filter(node => isNodeUp(node, v.memory));
+  const up = followers.filter(node => isNodeUp(node, v.memory) && whyNodeDoesNotCount(v, node) === null);
   const staying = voters.filter(row => row.alive && row !== leader.row && frontends.every(node => node.row !== row));
   const missing = Math.max(0, majority(voters.length) - 1 - staying.length);
   // A follower that is not known to be up may still vote.
@@ -145,7 +156,7 @@ function stopBackend(v: ClusterView, backends: readonly BeNode[]): PlannerDecisi
   }
   const reason = whyGateFails(gate, v);
   return reason === null
-    ? runStepsDecisionOrNull('stop a BE', [stopStep(first, 'requested for this run', [gate])])
+    ? runStepsDecisionOrNull('stop a BE', [stopStep(v, first, 'requested for this run', [gate])])
     : waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped');
 }
 
@@ -154,7 +165,7 @@ function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDeci
   if (first === undefined) return null;
   return stopFrontendIfQuorumHolds(v, first, {
     title: 'stop an FE',
-    reason: 'requested for this run',
+    reason: withWarning(v, first, 'requested for this run'),
     what: 'stopped',
   });
 }

@@ -15,6 +15,7 @@ import {
 } from '../world/cluster-view.ts';
 import { needsDataCopyBeforeRestart } from '../world/data-moves.ts';
 import { majority, maxBackendsDown, maxComputeNodesDown, type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { prependBlacklistOperations } from './blacklist.ts';
@@ -31,6 +32,7 @@ import {
   waitOrPostpone,
   waitOrPostponeNodes,
 } from './rule.ts';
+import { postponeIfCouldNotStartAgain, whyNodeCouldNotStartAgain } from './start-again.ts';
 import {
   isReleaseChangePostponed,
   needsCanaryBackend,
@@ -122,13 +124,15 @@ export function restartNextBackends(
   differ: readonly BeNode[],
   roll: RestartStrategy,
 ): PlannerDecision | null {
-  const free = differ.filter(node => !nodesWhoseRestartCausesOutage(v).has(node));
+  const allowed = differ.filter(node => !nodesWhoseRestartCausesOutage(v).has(node));
+  const free = allowed.filter(node => whyNodeCouldNotStartAgain(v, node) === null);
   const storing = free.filter(node => !isComputeNode(node));
   const computes = free.filter(isComputeNode);
   return firstDecisionOfRules(
     [
       () => rollStoring(v, storing, roll),
       () => rollComputing(v, computes, roll),
+      () => postponeIfCouldNotStartAgain(v, allowed),
       postponeRestartsCausingOutage(differ),
     ],
     v,
@@ -229,7 +233,7 @@ function rollFrontends(v: ClusterView, differ: readonly FeNode[], roll: RestartS
   const leader = v.rows?.leader;
   const rank = (node: FeNode) => {
     if (node.host.address === leader && !isNodeDown(node)) return 2;
-    const ill = sicknessRank(v, node);
+    const ill = sicknessRank(v, node) || Number(whyNodeDoesNotCount(v, node) !== null);
     return ill > 0 ? -ill : node.row?.role === 'OBSERVER' ? 0 : 1;
   };
   const inOrder = free.toSorted((a, b) => rank(a) - rank(b));
@@ -238,9 +242,10 @@ function rollFrontends(v: ClusterView, differ: readonly FeNode[], roll: RestartS
   const rules = candidates.map(
     (node): Rule =>
       () =>
-        describeOutageOfRestart(v, node) === null
+        postponeIfCouldNotStartAgain(v, [node]) ??
+        (describeOutageOfRestart(v, node) === null
           ? rollFrontend(v, node, roll)
-          : restartNeededFollower(v, node, free, roll),
+          : restartNeededFollower(v, node, free, roll)),
   );
   return firstDecisionOfRules([...rules, postponeRestartsCausingOutage(differ)], v);
 }
@@ -275,7 +280,11 @@ function restartNeededFollower(
   const elsewhere: SafetyGate = { kind: 'leader-elsewhere', address: node.host.address };
   const last = due.length === 2 && due.includes(leader) ? restartStep(leader, roll, [], step.outage) : undefined;
   const steps = withLeaderStopped(leader, { ...step, gates: [...step.gates, elsewhere] }, { last });
-  return postponeIfLeaderCannotStop(leader) ?? runStepsDecisionOrNull('restart with an outage', steps);
+  return (
+    postponeIfLeaderCannotStop(leader) ??
+    postponeIfCouldNotStartAgain(v, [leader], last === undefined ? 'same' : undefined) ??
+    runStepsDecisionOrNull('restart with an outage', steps)
+  );
 }
 
 /**

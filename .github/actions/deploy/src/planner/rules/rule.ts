@@ -12,12 +12,14 @@ import {
   hasLostData,
   isComputeNode,
   isContainerRunning,
+  isFrontend,
   isNodeUp,
   staleFiles,
   unhealthyTabletBaseline,
 } from '../world/cluster-view.ts';
 import { type DataMove, pendingDataMoves } from '../world/data-moves.ts';
 import type { SafetyGate } from '../world/gates.ts';
+import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { gatesOfOperations, type Operation, sqlOperationForNode } from '../world/operation.ts';
 import { undeclaredStorageFolders } from '../world/placement.ts';
 import type { PlannerDecision, PostponedChange, Step } from '../world/step.ts';
@@ -196,7 +198,7 @@ export function waitOrPostpone(
       other.machine !== null &&
       isContainerRunning(other) &&
       other.row !== null &&
-      !isNodeUp(other, v.memory) &&
+      (!isNodeUp(other, v.memory) || (other !== node && mayCatchUp(v, other))) &&
       !hasLostData(other),
   );
   const tablets_left = isKeptOut(v) ? 0 : (v.rows?.unhealthy_tablets ?? 0) - unhealthyTabletBaseline(v);
@@ -212,6 +214,10 @@ export function waitOrPostpone(
   }
   return postponeChanges([closedGateProblem(node, reason, what)]);
 }
+
+/** Whether the node is an FE that does not count for the majority, for a reason that needs no person. */
+const mayCatchUp = (v: ClusterView, node: FeNode | BeNode): boolean =>
+  isFrontend(node) && whyNodeDoesNotCount(v, node)?.check.costsFrontend === 'vote';
 
 /**
  * Whether a run or a person keeps a working BE blacklisted. It misses every new write, so waiting cannot make its

@@ -1,6 +1,6 @@
 import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { releaseOfImage } from '#compiler/releases/release-table.ts';
-import { newBackendRow, newFrontendRow, updateFeData } from './build-world.ts';
+import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
 import { majority } from './gates.ts';
 import { withStoppedContainer } from './machine-operations.ts';
@@ -141,9 +141,21 @@ function withoutCrashing(
   return found ?? machines;
 }
 
-/** Simulates a wait: unhealthy tablets are repaired if the tablet scheduler is on and enough BEs can take replicas. */
+/** Returns the world in which every living FE has replayed the whole journal. */
+function withReplayedJournal(world: World): World {
+  if (!world.cluster.known) return world;
+  const { frontends: before } = world.cluster.value;
+  const replayed_journal_id = Math.max(...before.map(row => row.replayed_journal_id));
+  const frontends = mapOrSame(before, row => (row.alive ? updateOrSame(row, { replayed_journal_id }) : row));
+  return frontends === before ? world : updateClusterRows(world, () => ({ frontends }));
+}
+
+/**
+ * Simulates a wait: FEs catch up, and unhealthy tablets are repaired if the tablet scheduler is on and enough BEs can
+ * take replicas.
+ */
 export function worldAfterWait(desired: ClusterJson, world: World): World {
-  const after = worldAfterHeartbeats(desired, world);
+  const after = withReplayedJournal(worldAfterHeartbeats(desired, world));
   const rows = after.cluster.known ? after.cluster.value : null;
   if (rows === null || (rows.unhealthy_tablets ?? 0) === 0) return after;
   const isOff = after.switches[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';

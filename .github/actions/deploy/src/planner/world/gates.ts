@@ -16,6 +16,7 @@ import {
   unhealthyBackends,
   unhealthyTabletBaseline,
 } from './cluster-view.ts';
+import { whyNodeDoesNotCount } from './health/cluster-health.ts';
 import { isVoter } from './member-rows.ts';
 import { movedBackends } from './moved-machines.ts';
 import { whyDataIsNeeded } from './other-replicas.ts';
@@ -40,13 +41,15 @@ const gate = <Fields>(check: Check<Fields>) => check;
 const gates = {
   /** No cluster exists: every machine answered, and none has a trace of an FE or a BE. */
   'nothing-founded': gate<{ readonly founder: string }>(whyFoundingIsForbidden),
-  /** Without this FE, the followers that are up are still a majority. */
+  /** Without this FE, the followers that are up, and that no health check rules out, are still a majority. */
   'quorum-without': gate<OneNode>(quorumWithout),
   /** Like `quorum-without`, while no FE has a free connection: by the roles that the FEs name over HTTP. */
   'quorum-by-roles': gate<{ readonly address: string }>((v, { address }) => {
     const { all, inTouch, leaders } = followersByRole(v);
     if (leaders !== 1) return `${leaders} FEs say that they lead`;
-    const [left, needed] = [inTouch.filter(one => one !== address).length, majority(all.size)];
+    const unfit = unfitStandIns(v, address);
+    const others = inTouch.filter(one => one !== address && !unfit.has(one));
+    const [left, needed] = [others.length, majority(all.size)];
     return left >= needed ? null : `${left} of ${all.size} followers would remain, but a majority needs ${needed}`;
   }),
   /** The cluster has exactly two followers, and both are up. */
@@ -161,6 +164,19 @@ export const isFrontendRowUp = (v: ClusterView, row: FrontendRow): boolean =>
 
 export const majority = (followers: number): number => Math.floor(followers / 2) + 1;
 
+/**
+ * Names, by address, the followers that cannot stand in for the FE on `address`, because they fail a health check. None
+ * if that FE does not count itself: its stop costs no sound vote, and two FEs with one trouble must not block their cure.
+ */
+function unfitStandIns(v: ClusterView, address: string): ReadonlyMap<string, string> {
+  const unfit = new Map<string, string>();
+  for (const node of allFrontends(v)) {
+    const check = node.row?.role === 'OBSERVER' ? undefined : whyNodeDoesNotCount(v, node)?.check;
+    if (check !== undefined) unfit.set(node.host.address, `${node.host.address} fails the check ${check.name}`);
+  }
+  return unfit.has(address) ? new Map() : unfit;
+}
+
 function quorumWithout(v: ClusterView, { node: key }: OneNode): string | null {
   const node = allFrontends(v).find(candidate => candidate.key === key);
   if (node === undefined) return `${key} is not an FE of this cluster`;
@@ -168,11 +184,13 @@ function quorumWithout(v: ClusterView, { node: key }: OneNode): string | null {
   if (node.row?.role === 'OBSERVER' || node.row?.last_heartbeat === null || isNodeDown(node)) return null;
   const followers = votingFrontendRows(v);
   const others = followers.filter(row => row.host !== node.host.address);
-  const missing = others.filter(row => !isFrontendRowUp(v, row));
+  const unfit = unfitStandIns(v, node.host.address);
+  const missing = others.filter(row => !isFrontendRowUp(v, row) || unfit.has(row.host));
   const left = others.length - missing.length;
   const needed = majority(followers.length);
   if (left >= needed) return null;
-  const why = missing.length === 0 ? '' : ` (not healthy: ${missing.map(row => row.host).join(', ')})`;
+  const why =
+    missing.length === 0 ? '' : ` (not healthy: ${missing.map(row => unfit.get(row.host) ?? row.host).join(', ')})`;
   return `without ${node.host.address}, ${left} of ${followers.length} followers remain, but a majority needs ${needed}${why}`;
 }
 
@@ -251,7 +269,10 @@ function othersHealthy(v: ClusterView, { nodes: keys }: Nodes): string | null {
   const sick = [...allFrontends(v), ...allBackends(v)].find(
     node => node.row !== null && !keys.includes(node.key) && !isNodeUp(node, v.memory),
   );
-  return sick === undefined ? null : `${sick.key} is not healthy`;
+  if (sick !== undefined) return `${sick.key} is not healthy`;
+  const frontend = allFrontends(v).find(node => keys.includes(node.key));
+  const [unfit = null] = frontend === undefined ? [] : unfitStandIns(v, frontend.host.address).values();
+  return unfit;
 }
 
 /**

@@ -1,0 +1,49 @@
+/** Tells the proof which FEs fail a health check. It shares the checks with the planner, and picks their facts itself. */
+import type { ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
+import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
+import type { HealthCheck } from '#compiler/health/health-check.ts';
+import { defaultHealthSetting, judgeHealth } from '#compiler/health/health-checks.ts';
+import { servicePlacementsOf } from '../world/placement.ts';
+import { findReachedMachine, knownValue, type ObservedMachine, type World } from '../world/world.ts';
+
+/** `mounted`: the folder that the FE's container has. `declared`: the one that a new container gets. */
+type MetadataFolder = 'mounted' | 'declared';
+
+/** Returns the health checks that the FE on `address` fails, and that cost it its vote or its next start. */
+export function failedChecksOfFrontend(
+  desired: ClusterJson,
+  world: World,
+  address: string,
+  folder: MetadataFolder,
+): HealthCheck[] {
+  const declared = servicePlacementsOf(desired.hosts);
+  const [place] =
+    declared.frontendsOf.get(address) ?? servicePlacementsOf(world.leaving).frontendsOf.get(address) ?? [];
+  const machine = findReachedMachine(world.hosts, address);
+  if (place === undefined || machine === undefined) return [];
+  const rows = world.cluster.known ? world.cluster.value.frontends : [];
+  const [own, leader] = [rows.find(row => row.host === address && row.join), rows.find(row => row.role === 'LEADER')];
+  const journal = own &&
+    leader && { isAlive: own.alive, entriesBehindLeader: leader.replayed_journal_id - own.replayed_journal_id };
+  const disks = knownValue(disksOf(place.service, machine, folder));
+  const clocks = declared.frontends.flatMap(({ host: { address: from } }) => {
+    const other = from === address ? undefined : findReachedMachine(world.hosts, from);
+    return other === undefined ? [] : { from, ms: machine.clock_skew_ms - other.clock_skew_ms };
+  });
+  // A clock is surely wrong if even the nearest other one is too far away.
+  const [nearest] = clocks.toSorted((a, b) => Math.abs(a.ms) - Math.abs(b.ms));
+  const clockOffset = Math.abs(nearest?.ms ?? 0) > MAX_CLOCK_DELTA_MS ? nearest : undefined;
+  return [
+    ...judgeHealth('fe', { address, setting: defaultHealthSetting, disks, journal }),
+    ...judgeHealth('machine', { address, hasFrontend: true, clockOffset }),
+  ].flatMap(({ check, level }) => (level === 'fail' && check.costsFrontend !== undefined ? check : []));
+}
+
+function disksOf(service: FeService, machine: ObservedMachine, folder: MetadataFolder) {
+  const meta = service.folders.find(({ use }) => use === 'meta');
+  const mounted = machine.containers.find(one => one.service === service.name)?.mounts[meta?.container ?? ''];
+  const all = [...machine.disks, ...(machine.former_disks ?? [])];
+  const at = (path: string | undefined) => all.find(disk => disk.path === path);
+  const disk = (folder === 'mounted' ? at(mounted) : undefined) ?? at(meta?.host);
+  return disk === undefined || disk.total === 0 ? [] : [disk];
+}

@@ -1,0 +1,36 @@
+import { type BeNode, type ClusterView, type FeNode, isFrontend, isNodeDown } from '../world/cluster-view.ts';
+import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import { findOlderCopy } from '../world/older-copies.ts';
+import { asFailingPostponedChange, type PlannerDecision } from '../world/step.ts';
+import { nodeProblem, postponeChanges } from './rule.ts';
+
+/** Whether a node starts in a `new` container, with the folders of cluster.yaml, or in the `same` one. */
+type NextContainer = 'new' | 'same';
+
+/** Returns why a node that runs could not start again, and what to do; null if nothing speaks against it. */
+export function whyNodeCouldNotStartAgain(
+  v: ClusterView,
+  node: FeNode | BeNode,
+  container: NextContainer = v.request.intent === 'converge' ? 'new' : 'same',
+): { readonly says: string; readonly todo: string } | null {
+  if (isNodeDown(node)) return null;
+  if (!isFrontend(node)) return findOlderCopy(node);
+  const now = container === 'same' ? whyNodeDoesNotCount(v, node) : null;
+  const found = now?.check.costsFrontend === 'start' ? now : whyNodeCouldNotStart(v, node);
+  return found === null ? findOlderCopy(node) : { says: `${found.says} ${found.check.why}`, todo: found.check.wayOut };
+}
+
+/** Postpones the restart of those nodes that could not start again, so that they run on; null if all could. */
+export function postponeIfCouldNotStartAgain(
+  v: ClusterView,
+  nodes: readonly (FeNode | BeNode)[],
+  container?: NextContainer,
+): PlannerDecision | null {
+  const problems = nodes.flatMap(node => {
+    const why = whyNodeCouldNotStartAgain(v, node, container);
+    if (why === null) return [];
+    const message = `${node.service.name} on ${node.host.address} is not stopped, because it could not start again. ${why.says}`;
+    return asFailingPostponedChange(nodeProblem(node, 'E_CANNOT_START', message, why.todo));
+  });
+  return problems.length === 0 ? null : postponeChanges(problems);
+}

@@ -1,0 +1,133 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { decideNext } from '#deploy/planner/plan/next.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { provePlan } from '#deploy/planner/prove/prove.ts';
+import { buildView, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import type { World } from '#deploy/planner/world/world.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  farBehind,
+  meets,
+  plannedSteps,
+  story,
+  withMachine,
+  withoutRoom,
+  withWrongClock,
+} from '../plan/worlds.ts';
+
+const three = cluster([{}, {}, {}]);
+const running = deployed(three);
+const [A, B, C] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const only = (intent: RunRequest['intent'], host: string): RunRequest => ({
+  intent,
+  hosts: new Set([host]),
+  service: intent === 'reboot' ? null : 'starrocks-fe',
+});
+const codesOf = (desired: ClusterJson, world: World, request: RunRequest): string[] => {
+  const { problems, waiting } = makePlan(desired, world, request);
+  return [...problems, ...waiting].map(({ code }) => code);
+};
+const violationsOf = (world: World, request: RunRequest): string[] =>
+  invariantViolations(
+    three,
+    { world, away: {} },
+    plannedSteps(three, running, request).filter(({ action }) => action === request.intent),
+  );
+
+describe.each([
+  ['has no room', withoutRoom(three, running, C), 'E_DISK_FULL'],
+  ['has a wrong clock', withWrongClock(running, C), 'E_CLOCK'],
+])('an FE that %s', (_, world, code) => {
+  it.each(['restart', 'reboot', 'stop'] as const)('does not count for the majority of a %s', intent => {
+    expect(codesOf(three, world, only(intent, B))).toEqual(['E_GATE']);
+  });
+
+  it('does not count for the majority of a deploy', () => {
+    const desired = cluster([{}, { fe_conf: 'x' }, {}]);
+    expect(codesOf(desired, meets(desired, world), only('converge', B))).toEqual(['E_GATE']);
+  });
+
+  it('is neither restarted, rebooted nor upgraded', () => {
+    const newer = cluster([{}, {}, {}], { version: '3.3.19' });
+    expect([
+      codesOf(three, world, only('restart', C)),
+      codesOf(three, world, only('reboot', C)),
+      codesOf(newer, meets(newer, world), everything),
+    ]).toEqual([[code], [code], [code]]);
+  });
+
+  it('is stopped on request, with a warning', () => {
+    expect(plannedSteps(three, world, only('stop', C))).toMatchObject([
+      { host: C, reason: expect.stringContaining('could not start again') },
+    ]);
+  });
+
+  it('keeps no BE from restarting', () => {
+    expect(codesOf(three, world, { ...everything, intent: 'restart', service: 'starrocks-be' })).toEqual([]);
+  });
+
+  it('is known to the proof', () => {
+    expect([B, C].flatMap(host => violationsOf(world, only('restart', host)))).toEqual([
+      expect.stringContaining('the majority rests on followers that fail a health check'),
+      expect.stringContaining('an FE stops that could not start again'),
+    ]);
+  });
+});
+
+describe('two FEs without room', () => {
+  const full = (desired: ClusterJson): World =>
+    withoutRoom(desired, withoutRoom(desired, meets(desired, running), B), C);
+  const moved = cluster([{ fe_conf: 'x' }, { meta: '/data1' }, { meta: '/data1' }]);
+
+  it('are named by the gate of the third', () => {
+    expect(makePlan(three, full(three), only('restart', A)).problems).toMatchSnapshot([{ code: 'E_GATE', host: A }]);
+  });
+
+  it('move to a larger disk before the third restarts', () => {
+    const plan = makePlan(moved, full(moved), everything);
+    expect(
+      story(moved, full(moved))
+        .flat()
+        .filter(title => /^(move|restart|later)/.test(title)),
+    ).toEqual([
+      `move the data of starrocks-fe on ${B}`,
+      `move the data of starrocks-fe on ${C}`,
+      `restart starrocks-fe on ${A}`,
+    ]);
+    expect([plan.problems, provePlan(moved, full(moved), everything, plan).problem]).toEqual([[], null]);
+  });
+
+  it('are not restarted on their old disk only because cluster.yaml names a new one', () => {
+    for (const intent of ['restart', 'reboot'] as const)
+      expect(codesOf(moved, full(moved), only(intent, B))).toEqual(['E_CANNOT_START']);
+  });
+});
+
+describe('an FE that is far behind', () => {
+  it('is waited for before another one stops', () => {
+    const world = farBehind(running, C);
+    const v = buildView({ desired: three, world, request: only('restart', B), memory: initialRunProgress(world) });
+    expect(decideNext(v)).toMatchObject({ kind: 'wait', hosts: [C] });
+    expect(story(three, world, only('restart', B))).toEqual([[`restart starrocks-fe on ${B}`]]);
+    expect(violationsOf(world, only('restart', B))).toEqual([expect.stringContaining('fail a health check')]);
+  });
+
+  it('gets a larger heap without a wait, although a second one is behind too', () => {
+    const desired = cluster([{}, { fe_conf: 'heap' }, { fe_conf: 'heap' }]);
+    const plan = makePlan(desired, farBehind(farBehind(meets(desired, running), B), C), everything);
+    expect([plan.waits, plan.waves.filter(({ title }) => title === 'restart an FE').length]).toEqual([false, 2]);
+  });
+});
+
+describe('a BE that runs, while its machine shows an older copy of its data', () => {
+  it('is not restarted', () => {
+    const doubtful = [{ path: '/data1/be', by: 'stamp', seconds: 100 }] as const;
+    const be = { 'starrocks-be': { storage: 'whole', cluster_id: 'new', member: 'new', doubtful } } as const;
+    const world = withMachine(running, C, machine => ({ ...machine, be }));
+    expect(codesOf(three, world, { ...only('restart', C), service: 'starrocks-be' })).toEqual(['E_CANNOT_START']);
+  });
+});
