@@ -261,6 +261,15 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     /every storage folder is empty/,
   ],
   [
+    'an older copy below a mount point',
+    BE,
+    cursed(
+      '2026-01-01T00:00:00Z be-entrypoint: NOT STARTED: /opt/starrocks/be/storage holds an older copy of the data than this BE last ran with. Is its disk mounted?',
+    ),
+    'D_OLDER_COPY',
+    /an older copy/,
+  ],
+  [
     'a role that changed',
     FE,
     cursed('current node role is OBSERVER not match with frontend recorded role FOLLOWER. will exit'),

@@ -875,6 +875,9 @@ diagnoses:
     D_OLD_ADDRESS:
       means: "The metadata belongs to an FE with another address."
       do: "If the machine has a [new address](machines.md#change-the-address-of-a-machine), deploy."
+    D_OLDER_COPY:
+      means: "A data folder holds an older copy than its node last ran with."
+      do: "Mount the disk, or see [older copies](disks.md#an-older-copy-of-the-data)."
     D_OOM:
       means: "The kernel killed the process for lack of memory."
       do: "Lower `fe_heap` and `mem_limit`, or set `resources.memory`."

@@ -13,7 +13,9 @@ import {
   hasLostData,
   isContainerRunning,
   isRunningWithLostData,
+  lacksTabletsThatLeaderCounts,
 } from '../planner/world/cluster-view.ts';
+import { findOlderCopy } from '../planner/world/older-copies.ts';
 import { serviceStateFolder } from '../planner/world/placement.ts';
 import { errorAnswerOf } from '../planner/world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
@@ -73,8 +75,10 @@ const causeFromCondition = (
   },
 });
 
-const emptyFolders: Symptom = ({ node }) =>
-  hasLostData(node) ? `${emptiedStorageFolders(node).join(' and ')} is empty` : null;
+const emptyFolders: Symptom = ({ node }) => {
+  if (lacksTabletsThatLeaderCounts(node)) return 'a storage folder is empty, and the leader counts tablets on this BE';
+  return hasLostData(node) ? `${emptiedStorageFolders(node).join(' and ')} is empty` : null;
+};
 
 const rejoinCommand = ({ host, service }: ClusterNode, reason: string): string =>
   `\`npm run repair -- rejoin --hosts ${host.address} --service ${service.name} --reason ${reason}\``;
@@ -297,6 +301,15 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     todo: rejoinAdvice,
   },
   {
+    code: 'D_OLDER_COPY',
+    recognise: anySymptom(
+      ({ node }) => findOlderCopy(node)?.says ?? null,
+      stillWaitingLogSymptom(/NOT STARTED: .* holds an older copy/),
+    ),
+    cause: 'It does not start with older data than it last ran with.',
+    todo: ({ node }) => findOlderCopy(node)?.todo ?? 'If a disk is not mounted, mount it.',
+  },
+  {
     code: 'D_DATA_LOST',
     recognise: evidence => (isRunningWithLostData(evidence.node) ? emptyFolders(evidence) : null),
     cause: 'It runs without the data that it had in a folder, so queries that read there may fail.',
@@ -308,7 +321,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     recognise: evidence =>
       isRunningWithLostData(evidence.node)
         ? null
-        : anySymptom(stillWaitingLogSymptom(/NOT STARTED: .*Is its disk mounted\?/), emptyFolders)(evidence),
+        : anySymptom(
+            stillWaitingLogSymptom(/NOT STARTED: (?!.* older copy).*Is its disk mounted\?/),
+            emptyFolders,
+          )(evidence),
     cause: 'It was part of this cluster, but a data folder of it is empty now.',
     todo: evidence =>
       `If a disk is not mounted, mount it and restart the container. If the data is lost for good, ${keepsSomeData(evidence) ? 'deploy' : startEmpty(evidence)}: the node starts without that data if the other nodes have it.`,

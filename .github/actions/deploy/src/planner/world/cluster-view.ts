@@ -394,9 +394,10 @@ export function hasLostAllStorage(node: BeNode): boolean {
  * Whether the leader counts tablets on a BE that has an empty storage folder, and whose machine has no record of it, as
  * after a new installation of Linux. False with `disks_lost: true`, because such a machine has nothing to forget.
  */
-export function lacksTabletsThatLeaderCounts(node: BeNode): boolean {
+export function lacksTabletsThatLeaderCounts(node: ClusterNode): boolean {
   const { machine, service, host, row } = node;
-  if (machine === null || (row?.tablet_num ?? 0) === 0 || host.disks_lost === true || !isAtRest(node)) return false;
+  const hasTablets = row !== null && 'tablet_num' in row && row.tablet_num > 0;
+  if (machine === null || !hasTablets || host.disks_lost === true || !isAtRest(node)) return false;
   const data = machine.be[service.name];
   return data?.storage !== 'whole' && (data?.member ?? null) === null;
 }
