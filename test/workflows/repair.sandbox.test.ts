@@ -152,13 +152,16 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('runs by hand, u
   });
 
   it('restore waits for its approval', async () => {
-    await sql('DROP TABLE sales.orders FORCE');
+    await sql('INSERT INTO sales.orders VALUES (8)');
     expect(await outcomeOf('restore', { what: 'sales.orders' })).toBe('changed');
-    expect((await sql('SELECT COUNT(*) FROM sales.orders')).flatMap(Object.values)).toEqual(['1']);
+    const rows = await sql('SELECT COUNT(DISTINCT id) AS found FROM sales.orders_restored WHERE id <= 99');
+    expect(rows).toEqual([{ found: '1' }]);
   });
 
   it('password waits for its approval', async () => {
     expect(await outcomeOf('password')).toBe('changed');
+    const key = readFileSync(cluster.project.keepKey(), 'utf8');
+    repository.setSecrets({ SSH_PRIVATE_KEY: key, ...KEYS, STARROCKS_PASSWORD: PASSWORDS.STARROCKS_PASSWORD_NEW });
   });
 
   it('asks for an approval of every verb that is not known to only look', async () => {
@@ -169,5 +172,13 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('runs by hand, u
       const { jobs, outputs } = await repair(verb);
       expect([verb, jobs['repair'], outputs['plan.needs-approval']]).toEqual([verb, 'skipped', 'true']);
     }
+  });
+
+  it('asks for an approval although a machine does not answer', async () => {
+    await cluster.host(2).kill();
+    repository.reviewer = async () => false;
+    const { jobs, summaries, log } = await repair('unlock');
+    expect(jobs, log).toEqual({ plan: 'success', approve: 'failure', repair: 'skipped' });
+    expect(summaries[0]).toContain('❌');
   });
 });

@@ -376,7 +376,7 @@ runs:
       means: "The image of the FEs' metadata could not be saved in a backup, or read from one."
       do: "Fix the reason in the message, and run it again. See [lost metadata](restore.md#lost-metadata)."
     E_NOT_APPROVED:
-      means: "Steps have become necessary since the approval, perhaps in the middle of the run."
+      means: "The plan has changed since the approval, perhaps in the middle of the run."
       do: "Run it again, and approve the new plan."
     E_NOT_A_DESCENDANT:
       means: "The machines run a commit that this one does not descend from."
