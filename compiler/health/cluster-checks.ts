@@ -41,7 +41,8 @@ const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
   name: 'unreadable-tablets',
   subject: 'cluster',
   expected: 'a readable replica of each tablet',
-  fails: "when a tablet of a user's table has no complete replica on a living BE",
+  fails:
+    "when a tablet of a user's table has no complete replica on a living BE. StarRocks tells that only once the BE has been down for `tablet_sched_be_down_tolerate_time_s`, 15 minutes by default",
   why: 'Queries that read them fail.',
   wayOut:
     'Start the BEs that are down, and mount the disks that are missing. If the data is lost for good, restore these tables from a backup.',

@@ -186,26 +186,30 @@ describeInLab('a cluster that wears out', () => {
   });
 
   it('names the table that a stopped BE had alone, and the journal that is kept for a stopped FE', async () => {
-    const conf = { fe_conf: { edit_log_roll_num: 20 }, be_conf: { tablet_max_versions: 5000 } };
-    declare({ ...conf, more: { accept_warnings: ['checkpoint'] } });
+    const be_conf = { tablet_max_versions: 5000 };
+    const fe_conf = { edit_log_roll_num: 20 };
+    declare({ fe_conf, be_conf, more: { accept_warnings: ['checkpoint'] } });
     await cluster.deploy();
     const leader = await cluster.leader();
-    const away = cluster.hosts.find(host => host !== leader) as LabHost;
-    await cluster.sql(leader, 'CREATE DATABASE scratch');
-    await cluster.sql(
-      leader,
-      'CREATE TABLE scratch.single (id BIGINT) DISTRIBUTED BY HASH(id) BUCKETS 6 PROPERTIES ("replication_num" = "1")',
+    const sql = (statement: string) => cluster.sql(leader, statement);
+    await sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_be_down_tolerate_time_s" = "10")');
+    await sql('CREATE DATABASE scratch');
+    await sql(
+      'CREATE TABLE scratch.single (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "1")',
     );
-    await must(away, 'docker stop -t 1 starrocks-fe starrocks-be');
+    const [replica] = await sql('ADMIN SHOW REPLICA STATUS FROM `scratch`.`single`');
+    const holder = cluster.at(
+      (await sql('SHOW BACKENDS')).find(row => row['BackendId'] === replica?.['BackendId'])?.['IP'],
+    );
+    await must(holder, 'docker stop -t 1 starrocks-be');
+    await must(cluster.hosts.find(host => host !== leader) as LabHost, 'docker stop -t 1 starrocks-fe');
     await driftFinds('fail unreadable-tablets', 'warn journal-kept');
     const { diagnoses } = await cluster.run('diagnose');
     expect(diagnoses).toContainEqual(
-      expect.objectContaining({ code: 'D_HEALTH', seen: expect.stringMatching(/in scratch\.single\.$/) }),
+      expect.objectContaining({ code: 'D_HEALTH', seen: '1 tablet has no readable replica, in scratch.single.' }),
     );
-    declare({ ...conf, fe_conf: { edit_log_roll_num: 50_000 } });
-    await must(away, 'docker start starrocks-fe starrocks-be');
+    await cluster.run('start', { reason: 'the advice says so' });
     await cluster.settles();
-    await cluster.deploy();
     await isWellAgain();
   });
 
@@ -219,7 +223,7 @@ describeInLab('a cluster that wears out', () => {
       : playMetrics(host, 'fe', { 'jvm_old_size_bytes{type="used"}': 0.92 * 2 ** 30 }));
     await driftFinds('warn heap');
     expect(await cluster.sql(host, 'SELECT 1')).toHaveLength(1);
-    declare({ fe_heap: '768M', fe_conf: { edit_log_roll_num: 50_000 }, be_conf: { tablet_max_versions: 5000 } });
+    declare({ fe_heap: '768M', be_conf: { tablet_max_versions: 5000 } });
     await cluster.deploy();
     session.destroy();
     await isWellAgain();

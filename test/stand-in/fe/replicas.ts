@@ -3,7 +3,7 @@ import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
 import type { Statement } from './statement.ts';
 import { countTablets, mainReplicas, total } from './tablets.ts';
-import { lags } from './written-tables.ts';
+import { isUnhealthy } from './written-tables.ts';
 
 /** A table, as its definition is. */
 interface Defined {
@@ -128,7 +128,11 @@ export function statisticRows(state: ClusterState): Table {
     const tables = definedTables(state).filter(({ database }) => database === name).length;
     // A table of a client has one tablet.
     const written = Object.values(state.databases?.[name] ?? {});
-    const counts = [written.length, written.flatMap(one => one.backends).length, written.filter(lags).length];
+    const counts = [
+      written.length,
+      written.flatMap(one => one.backends).length,
+      written.filter(one => isUnhealthy(state, one)).length,
+    ];
     const isMainDatabase = name === (hasShop ? MAIN.database : STATISTICS);
     const more = isMainDatabase ? [main.tablets, main.replicas, main.unhealthy] : [];
     const all = counts.map((count, column) => count + (more[column] ?? 0));
@@ -267,7 +271,14 @@ export function tabletsOf(state: ClusterState, defined: Defined): readonly Table
   const written = state.databases?.[defined.database]?.[defined.table];
   if (written !== undefined) {
     const replicas = written.backends.map(be => ({ be, behind: written.behind?.[be] ?? 0 }));
-    return [{ id: ownTablet(state, defined), version: written.rows.length + 1, isUnhealthy: lags(written), replicas }];
+    return [
+      {
+        id: ownTablet(state, defined),
+        version: written.rows.length + 1,
+        isUnhealthy: isUnhealthy(state, written),
+        replicas,
+      },
+    ];
   }
   if (hasShop ? !isMain(defined) : defined.database !== STATISTICS) return [];
   const { tablets, unhealthy } = countTablets(state);

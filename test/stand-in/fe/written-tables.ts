@@ -162,7 +162,10 @@ export function repairedTables(
   );
 }
 
-export const lags = ({ behind = {} }: WrittenTable): boolean => Object.keys(behind).length > 0;
+/** Whether a replica of the table's tablet lags, or all are on BEs that are gone. */
+export const isUnhealthy = (state: ClusterState, { backends, behind = {} }: WrittenTable): boolean =>
+  Object.keys(behind).length > 0 ||
+  (backends.length > 0 && backends.every(id => state.backends.some(be => be.id === id && be.gone)));
 
 /** Rows of information_schema.be_tablets about one table, whose rows are in one tablet. Only living BEs answer. */
 export function replicaRows(
