@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue, type World } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
 import {
+  becomes,
   cluster,
   deployed,
   emptyMachine,
@@ -55,6 +56,14 @@ describe('a new machine at the address of one that died', () => {
       be: {},
     }));
     expect(story(cluster([{}, {}, {}]), silent(world, '10.0.0.3/starrocks-be'))).toEqual([]);
+  });
+
+  it('founds no second cluster while a machine that leaves has the metadata of the first', () => {
+    const [two, one] = [cluster([{}, {}]), cluster([{}])];
+    const world = withMachine(becomes(one, two), '10.0.0.1', emptyMachine);
+    expect(story(one, { ...world, answers: {}, cluster: unknownWithReason('no FE answers') }).at(-1)).toEqual([
+      'E_FOUNDING_REFUSED',
+    ]);
   });
 
   it('gets its FE and BE back before another BE restarts', () => {

@@ -20,6 +20,7 @@ import { whyNodeDoesNotCount } from './health/cluster-health.ts';
 import { isVoter } from './member-rows.ts';
 import { movedBackends } from './moved-machines.ts';
 import { whyDataIsNeeded } from './other-replicas.ts';
+import { hasNoNodes } from './placement.ts';
 import { followersByRole } from './quorum-by-roles.ts';
 import { type BackendRow, type FrontendRow, hasMetadataOfDroppedFe } from './world.ts';
 
@@ -130,7 +131,7 @@ export const whyAnyGateFails = (all: readonly SafetyGate[], v: ClusterView): str
  * second cluster would look healthy, and take over the machines of the first (seen on a real FE).
  */
 function whyFoundingIsForbidden(v: ClusterView, { founder }: { readonly founder: string }): string | null {
-  for (const host of v.desired.hosts) {
+  for (const host of [...v.desired.hosts, ...v.world.leaving.filter(one => !hasNoNodes(one))]) {
     const answer = v.world.hosts[host.address];
     if (answer === undefined || !answer.known) {
       return `${host.address} does not answer (${answer?.reason ?? 'not asked'}), so it may carry the cluster's metadata`;
