@@ -168,7 +168,7 @@ export function parseObservedMachine(
     listeners: parsePortListeners(host, text('listening'), text('holders'), pids),
     ...keepalivedOf(text('keepalived')),
     disks: parseDisks(text('disks'), text('df')),
-    ...(text('former') !== '' && { former_disks: parseFormerDisks(text('former'), text('former_df')) }),
+    ...(text('former') !== '' && { former_disks: parseFormerDisks(text('former'), text('former-df')) }),
     memory: Number(memory) * 1024,
     images: { ...before.images, ...imagesOf(text('images')) },
     lock: found('lock') === null ? null : lockOf(text('lock')),

@@ -414,7 +414,7 @@ fact disks "$told"
 fact df "$table"
 if [ -n "$former" ]; then
   fact former "$former"
-  fact former_df "$(printf '%s' "$former" | while IFS= read -r path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)"
+  fact former-df "$(printf '%s' "$former" | while IFS= read -r path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)"
 fi
 [ -z "$absent" ] || fact unmounted "$absent"
 
