@@ -13,6 +13,7 @@ import { liveSettings } from './live-settings.ts';
 import { planMany } from './plan-many.ts';
 import { provePlans } from './prove-plans.ts';
 import { rollouts } from './rollouts.ts';
+import { statusBesideOlder } from './status-beside-older.ts';
 import { changeOfRelease, restartsOfBackends } from './under-writes.ts';
 
 const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<string>>> = {
@@ -21,6 +22,7 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   plan: planMany,
   prove: provePlans,
   files: deployFiles,
+  status: statusBesideOlder,
   rollouts,
   'be-restarts': restartsOfBackends,
   'patch-release': changeOfRelease,

@@ -1,0 +1,100 @@
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { bundle } from '../../.github/actions/deploy/build.ts';
+import { Project } from '../e2e/project.ts';
+import { Sandbox } from '../sandbox/sandbox.ts';
+import { median, rounds } from './median.ts';
+
+/** The last release before `status` read the settings and the health of nodes. */
+const OLDER = { release: '0.3.0', commit: '3eeeb7ce' };
+
+/** Seconds on the clock, and of the processors for the program and the programs that it starts. */
+interface Cost {
+  readonly clock: number;
+  readonly processors: number;
+}
+
+type Command = () => Promise<Cost>;
+
+/** `--version` and `status` of today's bundle beside those of an older one, each on a cluster that it has deployed. */
+export async function* statusBesideOlder(): AsyncIterable<string> {
+  const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-bench-'));
+  const [older, today] = [join(folder, 'older.cjs'), join(folder, 'index.cjs')];
+  try {
+    const path = `${OLDER.commit}:.github/actions/deploy/dist/index.cjs`;
+    writeFileSync(older, execFileSync('git', ['show', path], { maxBuffer: 2 ** 26 }));
+    await bundle(folder);
+    const version = (program: string) => () => costOf(program, ['--version'], { cwd: folder, key: '' });
+    yield `--version: ${await compare(version(older), version(today))}`;
+    for (const hosts of [3, 30]) {
+      const result = await withCluster(older, { hosts, first: 101 }, before =>
+        withCluster(today, { hosts, first: 151 }, now => compare(before, now)),
+      );
+      yield `status of ${hosts} hosts: ${result}`;
+    }
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** Lets the program deploy three FEs and a BE on each host, and gives `work` its `status`. */
+async function withCluster<T>(
+  program: string,
+  machines: { readonly hosts: number; readonly first: number },
+  work: (status: Command) => Promise<T>,
+): Promise<T> {
+  const sandbox = await Sandbox.start({ ...machines, version: '4.1.8' });
+  const project = new Project(sandbox.privateKey);
+  const run = (...words: string[]) => costOf(program, words, { cwd: project.folder, key: sandbox.privateKey });
+  try {
+    const text = sandbox.clusterYaml('', (_host, index) => (index < 3 ? '' : ', fe: none'));
+    writeFileSync(join(project.folder, 'cluster.yaml'), text);
+    await run('compile');
+    project.commit('Declare the cluster');
+    await run('deploy', '--yes');
+    return await work(() => run('status'));
+  } finally {
+    await sandbox.stop();
+    project.remove();
+  }
+}
+
+/** @throws unless the command ends with 0 */
+async function costOf(
+  program: string,
+  words: readonly string[],
+  { cwd, key }: { readonly cwd: string; readonly key: string },
+): Promise<Cost> {
+  const start = performance.now();
+  const { stdout } = await promisify(execFile)(
+    'bash',
+    ['-c', '"$@" && times', '-', process.execPath, program, ...words],
+    {
+      cwd,
+      env: { ...process.env, SSH_PRIVATE_KEY: key, LC_ALL: 'C' },
+    },
+  );
+  const clock = (performance.now() - start) / 1000;
+  // The last line of `times` has the user and system time of the shell's children.
+  const times = [...stdout.matchAll(/(\d+)m([\d.]+)s/g)].slice(-2);
+  return {
+    clock,
+    processors: times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0),
+  };
+}
+
+/** Runs both in turn after a warm-up, so that other work on the machine slows both alike. */
+async function compare(older: Command, today: Command): Promise<string> {
+  const pairs: (readonly [Cost, Cost])[] = [];
+  for (const round of [0, ...rounds(15)]) {
+    const pair = [await older(), await today()] as const;
+    if (round > 0) pairs.push(pair);
+  }
+  const middle = (values: number[]): string => median(values.sort((a, b) => a - b)).toFixed(2);
+  const told = (of: keyof Cost): string =>
+    `${middle(pairs.map(([before, now]) => now[of] / before[of]))} of ${OLDER.release}'s (${middle(pairs.map(([, now]) => now[of]))} s and ${middle(pairs.map(([before]) => before[of]))} s)`;
+  return `time ${told('clock')}, processor time ${told('processors')}`;
+}
