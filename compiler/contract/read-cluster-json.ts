@@ -1,8 +1,8 @@
 /** Reads JSON whose form is not checked, such as the cluster.json of another release. */
 
 import type { ErrorObject, ValidateFunction } from 'ajv';
+import { clusterJsonValidator, previousPortsValidator } from '../schema/cluster-validators.ts';
 import { compileSchema } from '../schema/compile-schema.ts';
-import schema from './cluster-json.schema.json' with { type: 'json' };
 import contract from './cluster-json.schema.json' with { type: 'json' };
 import type { ClusterJson, CompiledHost } from './cluster-json.ts';
 
@@ -38,8 +38,7 @@ export function readClusterJson(text: string): ClusterJsonParseResult {
   if (typeof format === 'number' && format !== 1) {
     return { cluster: null, problems: [`It has format ${format}, and this program reads format 1.`] };
   }
-  // A cluster.json of an earlier release can lack a timeout; `useDefaults` fills it in.
-  validateClusterJson ??= compileSchema<ClusterJson>(schema, { useDefaults: true });
+  validateClusterJson ??= clusterJsonValidator();
   if (!validateClusterJson(parsed))
     return { cluster: null, problems: (validateClusterJson.errors ?? []).map(describeSchemaError) };
   return refuseDuplicateHosts(parsed) ?? { cluster: parsed };
@@ -83,43 +82,6 @@ export type PreviousClusterJson =
   | { readonly json: unknown; readonly problem: null }
   | { readonly json: undefined; readonly problem: { readonly line: number; readonly message: string } };
 
-const { address, port, fePorts, bePorts } = contract.definitions;
-
-/**
- * The schema for the cluster.json of the previous compile. It checks only the ports, because an earlier release may
- * have written everything else in another form.
- */
-const PREVIOUS_PORTS_SCHEMA = {
-  type: 'object',
-  required: ['format', 'fe_ports', 'hosts'],
-  properties: {
-    format: { const: 1 },
-    fe_ports: { $ref: '#/definitions/fePorts' },
-    hosts: {
-      type: 'array',
-      items: {
-        type: 'object',
-        required: ['address', 'be'],
-        properties: {
-          address,
-          be: {
-            type: 'array',
-            items: {
-              type: 'object',
-              required: ['index', 'ports'],
-              properties: {
-                index: { anyOf: [{ type: 'integer' }, { const: 'cn' }] },
-                ports: { $ref: '#/definitions/bePorts' },
-              },
-            },
-          },
-        },
-      },
-    },
-  },
-  definitions: { port, fePorts, bePorts },
-};
-
 let validatePreviousPorts: ValidateFunction | undefined;
 
 /**
@@ -130,7 +92,7 @@ export function readPreviousClusterJson(text: string | null): PreviousClusterJso
   if (text === null) return { json: undefined, problem: null };
   const json = parseJson(text);
   if (json === undefined) return { json, problem: notJsonProblem(text) };
-  validatePreviousPorts ??= compileSchema(PREVIOUS_PORTS_SCHEMA);
+  validatePreviousPorts ??= previousPortsValidator();
   if (validatePreviousPorts(json)) return { json, problem: null };
   const [first] = validatePreviousPorts.errors ?? [];
   const where = first?.instancePath ? `\`${first.instancePath}\`` : 'it';

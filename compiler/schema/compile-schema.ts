@@ -1,11 +1,11 @@
 import { Ajv, type Options, type ValidateFunction } from 'ajv';
 
 /**
- * Compiles one of this project's schemas. This happens at every start, so Ajv skips two slow steps: validating the
- * schema itself, which a test does, and optimizing code that runs only once.
+ * Returns the compiler of this project's schemas. It skips two slow steps: validating the schema itself, which a test
+ * does, and optimizing code that runs only once.
  */
-export function compileSchema<T>(schema: object, options: Options = {}): ValidateFunction<T> {
-  const ajv = new Ajv({
+export const newSchemaCompiler = (options: Options): Ajv =>
+  new Ajv({
     strict: true,
     ownProperties: true,
     validateSchema: false,
@@ -13,5 +13,6 @@ export function compileSchema<T>(schema: object, options: Options = {}): Validat
     code: { optimize: false },
     ...options,
   });
-  return ajv.compile<T>(schema);
-}
+
+export const compileSchema = <T>(schema: object, options: Options = {}): ValidateFunction<T> =>
+  newSchemaCompiler(options).compile<T>(schema);

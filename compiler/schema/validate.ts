@@ -5,21 +5,15 @@ import { nearestMatch } from '../diagnostics/nearest.ts';
 import { isNoneWord } from '../forms/clean-value.ts';
 import { childNode, listItems, type Span, toPlainData, type YamlNode } from '../source/node.ts';
 import { REQUIRED_TOP_LEVEL_KEYS_HINT } from '../source/yaml-errors.ts';
-import { compileSchema } from './compile-schema.ts';
-import schema from './keys.json' with { type: 'json' };
-import { ANNOTATION_KEYWORDS, childKeyPath, type SchemaNode, schemaKeyAt, schemaTypes } from './keys.ts';
+import { clusterYamlValidator } from './cluster-validators.ts';
+import { childKeyPath, type SchemaNode, schemaKeyAt, schemaTypes } from './keys.ts';
 import { suggestServerKeys, suggestValue } from './suggestions.ts';
 
 let compiled: ValidateFunction | undefined;
 
 /** Checks the file against the schema. Returns a finding for each violation, at its place in the file. */
 export function validateAgainstSchema(root: YamlNode): ClusterYamlFinding[] {
-  compiled ??= compileSchema(schema, {
-    allErrors: true,
-    verbose: true,
-    allowUnionTypes: true,
-    keywords: ANNOTATION_KEYWORDS,
-  });
+  compiled ??= clusterYamlValidator();
   if (compiled(toPlainData(root))) return [];
   // The cast is safe, because the schema has no keywords of its own that could fail.
   const errors = (compiled.errors ?? []) as DefinedError[];

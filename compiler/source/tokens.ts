@@ -1,7 +1,8 @@
 import { CST, Lexer } from 'yaml';
 
 /** The lexer adds these markers; they are not characters of the file. */
-const markers: readonly string[] = [CST.BOM, CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
+const isMarker = (token: string): boolean =>
+  token === CST.BOM || token === CST.DOCUMENT || token === CST.FLOW_END || token === CST.SCALAR;
 
 interface Token {
   readonly token: string;
@@ -15,7 +16,7 @@ export function* yamlTokens(text: string): Generator<Token> {
   let offset = 0;
   let before = '';
   for (const token of new Lexer().lex(text)) {
-    if (!markers.includes(token)) {
+    if (!isMarker(token)) {
       yield { token, offset, inScalar: before === CST.SCALAR };
       offset += token.length;
     }

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { compile } from '#compiler/compile.ts';
 import { bundle } from '../../.github/actions/deploy/build.ts';
 
 it.each(['index.cjs', 'licenses.txt'])(
@@ -36,3 +37,24 @@ it.runIf(process.platform === 'linux')(
     }
   },
 );
+
+it('the validators that the bundle brings compiled find the same mistakes as the sources', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-dist-'));
+  const text = `cluster: Two Words
+starrocks: { version: 4.1.8, pasword: X }
+master_host: 10.0.0.1
+hosts: [{ address: 10.0.0.1, fe: folower, ssh: { port: 70000 } }]
+timeouts: { lock: soon }
+`;
+  try {
+    await bundle(folder);
+    await writeFile(join(folder, 'cluster.yaml'), text);
+    const { stderr } = spawnSync(process.execPath, ['index.cjs', 'compile'], { cwd: folder, encoding: 'utf8' });
+    const { diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+    const sentences = diagnostics.flatMap(({ message, hint }) => [message, hint]);
+    expect(diagnostics.length).toBeGreaterThan(3);
+    expect(sentences.filter(sentence => !stderr.replaceAll(/\s+/g, ' ').includes(sentence))).toEqual([]);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});

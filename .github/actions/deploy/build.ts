@@ -3,9 +3,13 @@
  * machine: ssh2's optional native addons, which npm may or may not have built, are left out.
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import standalone from 'ajv/dist/standalone/index.js';
 import { build, type Plugin } from 'esbuild';
+import { CLUSTER_SCHEMAS } from '#compiler/schema/cluster-validators.ts';
+import { newSchemaCompiler } from '#compiler/schema/compile-schema.ts';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const root = join(here, '../../..');
@@ -34,20 +38,50 @@ const unused: Plugin = {
 };
 
 /**
- * Loads ssh2 at its first use. It starts WebAssembly when it is loaded, which reserves more addresses than `ulimit -v` may allow,
- * and commands such as `compile` need no SSH.
+ * Loads these packages at their first use, because most commands need few of them. ssh2 also starts WebAssembly when it
+ * is loaded, which reserves more addresses than `ulimit -v` may allow, and commands such as `compile` need no SSH.
  */
-const lateSsh: Plugin = {
-  name: 'late-ssh',
+const latePackages: Plugin = {
+  name: 'late',
   setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^ssh2$/ }, ({ path, namespace }) =>
-      namespace === 'late-ssh' ? null : { path, namespace: 'late-ssh' },
-    );
-    onLoad({ filter: /.*/, namespace: 'late-ssh' }, () => ({
-      contents: "export default new Proxy({}, { get: (_, name) => require('ssh2')[name] });",
-      resolveDir: root,
-      loader: 'js',
+    const filter = /^(ssh2|mysql2|ajv|yaml|zx\/core|tar-stream)$/;
+    onResolve({ filter }, ({ path, importer }) => (/\.ts$/.test(importer) ? { path, namespace: 'late' } : null));
+    onLoad({ filter: /.*/, namespace: 'late' }, ({ path }) => {
+      const getters = Object.keys(createRequire(import.meta.url)(path))
+        .sort()
+        .map(name => `get ${name}() { return require('${path}').${name}; }`);
+      return { contents: `module.exports = { ${getters.join(', ')} };`, resolveDir: root, loader: 'js' };
+    });
+  },
+};
+
+/** Puts the code that Ajv generates in place of the file that would generate it at each start. */
+const compiledValidators: Plugin = {
+  name: 'validators',
+  setup({ onLoad, onResolve }) {
+    onLoad({ filter: /\/compiler\/schema\/cluster-validators\.ts$/ }, () => ({
+      contents: Object.keys(CLUSTER_SCHEMAS)
+        .map(name => `export const ${name} = () => require('validator:${name}');`)
+        .join('\n'),
     }));
+    onResolve({ filter: /^validator:/ }, ({ path }) => ({ path: path.replace(/.*:/, ''), namespace: 'validator' }));
+    onLoad({ filter: /.*/, namespace: 'validator' }, ({ path }) => {
+      const [schema, options] = CLUSTER_SCHEMAS[path as keyof typeof CLUSTER_SCHEMAS];
+      const ajv = newSchemaCompiler({ ...options, code: { source: true } });
+      return { contents: standalone.default(ajv, ajv.compile(schema)), resolveDir: root };
+    });
+  },
+};
+
+/** Keeps JSON files as text, which Node reads several times as fast as the same data in JavaScript. */
+const jsonAsText: Plugin = {
+  name: 'json-as-text',
+  setup({ onLoad }) {
+    onLoad({ filter: /\.json$/ }, async ({ path, with: { type } }) => {
+      if (type !== 'json') return null;
+      const text = JSON.stringify(JSON.parse(await readFile(path, 'utf8')));
+      return { contents: `export default JSON.parse(${JSON.stringify(text)});`, loader: 'js' };
+    });
   },
 };
 
@@ -89,7 +123,7 @@ const bundled = (outfile: string, licences: string | null) =>
     loader: { '.sh': 'text', '.yml': 'text', '.md': 'text', '.lua': 'text' },
     define: { LICENCES: JSON.stringify(licences) },
     banner: { js: '#!/usr/bin/env node' },
-    plugins: [noNative, unused, lateSsh],
+    plugins: [noNative, unused, latePackages, compiledValidators, jsonAsText],
     legalComments: 'none',
     minifySyntax: true,
     minifyWhitespace: true,

@@ -94,8 +94,12 @@ async function carryOut(run: Run): Promise<void> {
   if (mode === 'unlock') return updateRunState(state, await freeLocksOfDeadRuns(options, machines, observed));
   if (VERB_DESCRIPTIONS[mode].watchesDrift && isLocked(observed))
     return void Object.assign(state, { ended: 'locked', problems: [] });
-  const world = await addFactsOfRunningNodes(options, machines, observed);
-  updateRunState(state, { before: world, world });
+  const showsMachines = VERB_DESCRIPTIONS[mode].kind === 'observe' && mode !== 'diagnose';
+  const [world, thin_tables] = await Promise.all([
+    addFactsOfRunningNodes(options, machines, observed),
+    showsMachines && hasLeader(observed) ? machines.live.replicas.lowReplicasByDefinition(observed) : null,
+  ]);
+  updateRunState(state, { before: world, world, ...(thin_tables !== null && { thin_tables }) });
   // The failures of health checks become diagnoses.
   if (mode === 'diagnose') return updateRunState(state, { findings: healthOf(options, world).filter(isWarning) });
   if (VERB_DESCRIPTIONS[mode].kind !== 'observe') {
@@ -103,8 +107,6 @@ async function carryOut(run: Run): Promise<void> {
   } else {
     updateRunState(state, { problems: otherClusterProblems(desired.cluster, world) });
     if (!isLocked(world)) updateRunState(state, planUndeployedChanges(desired.cluster, world, request, state.problems));
-    if (hasLeader(world))
-      updateRunState(state, { thin_tables: await machines.live.replicas.lowReplicasByDefinition(world) });
   }
   const found = verified(options, state);
   if (!checksWholeCluster(mode)) return updateRunState(state, { findings: found });

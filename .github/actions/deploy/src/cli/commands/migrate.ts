@@ -50,7 +50,8 @@ interface MigrateOptions {
   readonly yes?: boolean;
 }
 
-const quiet = $({ quiet: true, nothrow: true });
+const quiet = (pieces: TemplateStringsArray, ...words: unknown[]) =>
+  $({ quiet: true, nothrow: true })(pieces, ...words);
 const textOf = (path: string): string | null => readBytesIfExists(path)?.toString() ?? null;
 const lines = (text: string): string[] => text.split('\0').filter(line => line !== '');
 

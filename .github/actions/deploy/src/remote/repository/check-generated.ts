@@ -1,4 +1,5 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readFileSync, statSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { otherClusters } from '#compiler/command/find-clusters.ts';
@@ -88,8 +89,8 @@ export async function readGeneratedTree(folder: string): Promise<Map<string, Gen
     const path = join(entry.parentPath, entry.name);
     if (entry.isDirectory()) continue;
     // The compiler writes no links or pipes, so they count as wrong files and are not read.
-    const runs = entry.isFile() && ((await stat(path)).mode & 0o100) !== 0;
-    const text = entry.isFile() ? await readFile(path, 'utf8') : null;
+    const runs = entry.isFile() && (statSync(path).mode & 0o100) !== 0;
+    const text = entry.isFile() ? readFileSync(path, 'utf8') : null;
     found.set(relative(folder, path), { text, mode: runs ? '0755' : '0644' });
   }
   return found;

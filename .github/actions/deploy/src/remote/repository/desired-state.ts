@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generatedHostFolderPath } from '#compiler/contract/address.ts';
@@ -31,9 +32,7 @@ export async function readDesiredState(folder: string): Promise<DesiredState> {
     });
   });
   const cluster = parsed(text, folder);
-  const hosts = await Promise.all(
-    cluster.hosts.map(async host => ({ address: host.address, ...(await readHost(folder, host)) })),
-  );
+  const hosts = cluster.hosts.map(host => ({ address: host.address, ...readHost(folder, host) }));
   const [first, ...more] = hosts.flatMap(host => host.problems);
   if (first !== undefined) {
     const others = more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(one => one.message).join(' ')})`;
@@ -55,15 +54,15 @@ function parsed(text: string, folder: string): ClusterJson {
   });
 }
 
-async function readHost(
+function readHost(
   folder: string,
   host: CompiledHost,
-): Promise<{ readonly files: ReadonlyMap<string, Buffer>; readonly problems: readonly Problem[] }> {
+): { readonly files: ReadonlyMap<string, Buffer>; readonly problems: readonly Problem[] } {
   const problems: Problem[] = [];
   const files = new Map<string, Buffer>();
   for (const file of host.files) {
     const path = join(folder, generatedHostFolderPath(host.address), file.path);
-    const bytes = await readFile(path).catch(() => null);
+    const bytes = bytesOrNull(path);
     const found = bytes === null ? null : createHash('sha256').update(bytes).digest('hex');
     if (bytes !== null && found === file.sha256) {
       files.set(file.path, bytes);
@@ -73,4 +72,13 @@ async function readHost(
     problems.push(makeProblem({ code: 'E_STALE_GENERATED', message, hint: RECOMPILE_HINT }));
   }
   return { files, problems };
+}
+
+/** Reads synchronously, which is several times as fast for hundreds of small files. */
+function bytesOrNull(path: string): Buffer | null {
+  try {
+    return readFileSync(path);
+  } catch {
+    return null;
+  }
 }

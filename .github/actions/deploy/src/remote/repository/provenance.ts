@@ -35,19 +35,22 @@ export async function readProvenance(
   deployed: readonly string[] = [],
 ): Promise<RunProvenance> {
   const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id, GITHUB_SERVER_URL: server, GITHUB_ACTOR: actor } = env;
-  const commit = (await git(folder, 'rev-parse', 'HEAD')) ?? '';
+  const head = git(folder, 'rev-parse', 'HEAD').then(found => found ?? '');
   if (repository !== undefined && id !== undefined) {
     return {
       repository,
-      commit,
+      commit: await head,
       run: `${server ?? 'https://github.com'}/${repository}/actions/runs/${id}`,
       actor: actor ?? '',
     };
   }
   const user = env['USER'] ?? env['LOGNAME'] ?? 'somebody';
-  const origin = (await git(folder, 'remote', 'get-url', 'origin')) ?? '';
-  const name = gitUrlRepository(origin) ?? '';
-  const open = deployed.length === 0 ? null : await git(folder, 'status', '--porcelain', '--', ...deployed);
+  const [commit, origin, open] = await Promise.all([
+    head,
+    git(folder, 'remote', 'get-url', 'origin'),
+    deployed.length === 0 ? null : git(folder, 'status', '--porcelain', '--', ...deployed),
+  ]);
+  const name = gitUrlRepository(origin ?? '') ?? '';
   const uncommitted = commit !== '' && open !== null && open !== '';
   return { repository: name, commit, run: `${user}@${env['HOSTNAME'] ?? 'terminal'}`, actor: user, uncommitted };
 }
