@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
+import released from '#deploy/features/install/released-files.json' with { type: 'json' };
 import { GitHubServer } from '../../../github/server.ts';
+import { hasRelease } from '../../../old-release.ts';
 
 const BUILT = '.github/actions/deploy/dist/index.cjs';
 const [major, minor] = VERSION.split('.').map(Number);
@@ -138,6 +140,21 @@ describe('the workflow `update`', () => {
     expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('#70 was updated') });
     expect(api.git.pulls).toHaveLength(1);
   });
+
+  it.skipIf(!hasRelease('0.4.0'))(
+    'warns of a workflow that is older than the program, and proposes nothing',
+    async () => {
+      await installed(['update', newer]);
+      const path = '.github/workflows/repair.yml';
+      writeFileSync(join(repository, path), execFileSync('git', ['show', `${released.releases['0.4.0']}:${path}`]));
+      git('commit', '-qam', 'the update, without a workflow');
+      expect(await look()).toMatchObject({
+        code: 0,
+        said: expect.stringMatching(/::warning.*repair\.yml\. Run `npm run update`/),
+      });
+      expect(api.git.pulls).toEqual([]);
+    },
+  );
 
   it('leaves out a release whose pull request somebody closed', async () => {
     await look();
