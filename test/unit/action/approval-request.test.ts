@@ -10,8 +10,8 @@ import {
 } from '#deploy/action/approval-request.ts';
 import { isReadOnlyVerb, VERB_NAMES } from '#deploy/base/verbs.ts';
 import type { ClusterCommandInput } from '#deploy/features/dispatch.ts';
-import type { RunReport } from '#deploy/report/run-report.ts';
 import { encodeApproval } from '#deploy/run/approval.ts';
+import { report } from '../report/sample.ts';
 
 const request = (more: Partial<ClusterCommandInput>) =>
   ({
@@ -72,16 +72,12 @@ describe('a request for an approval', () => {
 
 describe('an approved restore', () => {
   const dryRun = (backup: string) =>
-    ({
+    report({
       mode: 'restore',
-      cluster: 'analytics',
       outcome: 'differs',
       approval: null,
       headline: `would restore sales from the backup ${backup}`,
-      steps: [{ title: 'restore sales' }],
-      frontends: [],
-      backends: [],
-    }) as unknown as RunReport;
+    });
   const approved = encodeApproval(approvalOfDryRun(dryRun('20261224T012300Z')));
   const check = (newest: string) =>
     checkTaskIsApproved(request({ mode: 'restore', dryRun: false, approved }), async input => {

@@ -193,9 +193,11 @@ describe('the commands for a person who begins', () => {
     const used = new Set(
       texts.flatMap(text => [...text.matchAll(/\b(?:secrets|vars)\.(\w+)/g)].map(match => match[1])),
     );
+    const ofAnotherCluster = ['RESTORE_ACCESS_KEY', 'RESTORE_ENDPOINT', 'RESTORE_REGION', 'RESTORE_SECRET_KEY'];
     expect([...used].sort()).toEqual([
       'BACKUP_ACCESS_KEY',
       'BACKUP_SECRET_KEY',
+      ...ofAnotherCluster,
       'SSH_PASSPHRASE',
       'SSH_PRIVATE_KEY',
       'STARROCKS_PASSWORD',
@@ -203,8 +205,9 @@ describe('the commands for a person who begins', () => {
       'STARROCKS_PULL_REQUEST_RUNNER',
       'STARROCKS_RUNNER',
     ]);
-    // One is there only while root's password changes, the others for clusters with `backup`.
-    for (const name of ['STARROCKS_PASSWORD_NEW', 'BACKUP_ACCESS_KEY', 'BACKUP_SECRET_KEY']) used.delete(name);
+    // One is there only while root's password changes, the others for backups and restores.
+    for (const name of ['STARROCKS_PASSWORD_NEW', 'BACKUP_ACCESS_KEY', 'BACKUP_SECRET_KEY', ...ofAnotherCluster])
+      used.delete(name);
     for (const name of used) expect(gitHubSetupSteps('starrocks').join('\n')).toContain(` set ${name} `);
   });
 
