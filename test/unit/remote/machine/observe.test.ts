@@ -173,6 +173,16 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect((await look(m)).fe.image).toBe(newest);
   });
 
+  it('knows the room of a folder that the container still mounts, while cluster.yaml names another', async () => {
+    const m = machine(shell);
+    const Mounts = [{ Source: m.root, Destination: '/opt/starrocks/fe/meta' }];
+    m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
+    const found = inspected(4711, ours).map(one => ({ Name: '/starrocks-fe', ...one, Mounts }));
+    m.set('inspect', JSON.stringify(found, null, 4));
+    const [former] = (await look(m)).former_disks ?? [];
+    expect([former?.path, Number(former?.total) > 0]).toEqual([m.root, true]);
+  });
+
   it('finds files, marker, uploads, state and data', async () => {
     const m = machine(shell, { folder: `it's "there" $(x) é` });
     write(m, '.env', 'A=b\n');
