@@ -146,7 +146,7 @@ ${last}
   describe.each([
     { node: 'an FE', script: 'fe-entrypoint.sh', state: 'run/state/fe', folder: 'fe/meta/image' },
     { node: 'a BE', script: 'be-entrypoint.sh', state: 'run/state/be', folder: 'be/storage' },
-  ] as const)('the stamp of $node', ({ script, state, folder }) => {
+  ] as const)('the stamp of $node', ({ node, script, state, folder }) => {
     const [own, kept] = [`${folder}/starrocks-ha.stamp`, `${state}/starrocks-ha.stamp`];
     const ranBefore = (stamps: { readonly own?: string; readonly kept?: string }): void => {
       c.wholeMetadata();
@@ -156,7 +156,7 @@ ${last}
       if (stamps.kept !== undefined) c.write(kept, `${stamps.kept}\n`);
     };
 
-    it.each([{ own: '99', kept: '100' }, { kept: '100' }])('refuses an older copy of the data: %j', async stamps => {
+    it.each([{ own: '99', kept: '100' }, { kept: '100' }])(`refuses an older copy for ${node}`, async stamps => {
       ranBefore(stamps);
       const { log } = c.start(script);
       await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .* an older copy/);

@@ -51,7 +51,7 @@ describe.each([
     expect(codesOf(desired, meets(desired, world), only('converge', B))).toEqual(['E_GATE']);
   });
 
-  it('is neither restarted, rebooted nor upgraded', () => {
+  it(`is neither restarted, rebooted nor upgraded: ${code}`, () => {
     const newer = cluster([{}, {}, {}], { version: '3.3.19' });
     expect([
       codesOf(three, world, only('restart', C)),
