@@ -76,6 +76,8 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
       'for node in fe be; do docker logs --tail 3 starrocks-$node; done 2>&1 | grep "older copy" | wc -l';
     await becomes(async () => Number(await must(last, refusals)), 2);
     expect(codesOf(await cluster.run('deploy'))).toEqual(['E_OLDER_COPY', 'E_OLDER_COPY']);
+    const { diagnoses } = await cluster.run('diagnose');
+    expect(diagnoses.filter(({ code }) => code === 'D_OLDER_COPY')).toHaveLength(2);
 
     await reinstall();
     expect(codesOf(await cluster.run('deploy'))).toEqual(['E_OLDER_COPY', 'E_OLDER_COPY']);
