@@ -56,8 +56,7 @@ export function createTemplateFileMatcher(copied: InitialTemplateCommit | null):
   ]);
   return {
     isUnchanged: (path, text) =>
-      !STAYS.test(path) &&
-      (copied?.unchanged.has(path) === true || isAsReleased(path, text)),
+      !STAYS.test(path) && (copied?.unchanged.has(path) === true || isAsReleased(path, text)),
     hasPath: path => !STAYS.test(path) && (path in FILES || copied?.all.has(path) === true),
     manifests: copied === null ? released.manifests : [copied.manifest, ...released.manifests],
     ownChapters: readme => {
