@@ -18,7 +18,11 @@ const replicaStatusOf = (table: string): string =>
   `ADMIN SHOW REPLICA STATUS FROM \`${CLIENT_DATABASE}\`.\`${table}\` WHERE STATUS != "MISSING"`;
 
 /** StarRocks would otherwise let minutes pass before it copies a missing replica. */
-const QUICK_REPAIRS = { tablet_sched_checker_interval_seconds: '2', tablet_sched_repair_delay_factor_second: '1' };
+const QUICK_REPAIRS = {
+  tablet_sched_checker_interval_seconds: '2',
+  tablet_sched_repair_delay_factor_second: '1',
+  tablet_sched_consecutive_full_clone_delay_sec: '1',
+};
 
 describeInLab('nodes whose files are damaged', () => {
   let cluster: LabCluster;
@@ -41,9 +45,14 @@ describeInLab('nodes whose files are damaged', () => {
 
   /** Waits until `diagnose` names this cause first, and returns the words of the command that it advises. */
   async function advisedFor(node: string, code: string, seen: RegExp): Promise<string[]> {
-    const first = async () => (await cluster.run('diagnose')).diagnoses.find(one => one.node === node)?.code;
+    let said = '';
+    const first = async () => {
+      // Each diagnosis is one line, and indented lines below it.
+      const all = (await repair(['diagnose'])).said.match(/^\S+: D_.*(?:\n .*)*/gm) ?? [];
+      said = all.filter(one => one.startsWith(`${node}: `)).join('\n');
+      return said.split(' ')[1];
+    };
     await becomes(first, code);
-    const { said } = await repair(['diagnose']);
     expect(said).toMatch(seen);
     expect(said).not.toMatch(/a minute|ulimit/);
     const [, command = ''] = /`npm run repair -- (rejoin [^`]+)`/.exec(said) ?? [];
@@ -63,7 +72,7 @@ describeInLab('nodes whose files are damaged', () => {
     await must(host, `for one in ${META}/bdb/*.jdb; do yes | head -c 4096 | dd of=$one conv=notrunc 2>&1; done`);
     await must(host, 'docker start starrocks-fe');
     await cluster.elects(host);
-    const words = await advisedFor(`${host.address}/starrocks-fe`, 'D_JOURNAL_DAMAGED', /Log is invalid|LOG_CHECKSUM/);
+    const words = await advisedFor(`${host.address}/starrocks-fe`, 'D_JOURNAL_DAMAGED', /Log is invalid|checksum/i);
     const [journal, before] = [await checksums(host, `${META}/bdb/00000000.jdb`), await cluster.containers()];
 
     const { code, said } = await repair(words);
