@@ -144,6 +144,12 @@ describe('rejoin of an FE', () => {
     expect(refusal(stopped(brokenFe, C, 'starrocks-fe'), FE)).toMatchSnapshot({ code: 'E_QUORUM' });
   });
 
+  it('is refused while one of the other followers has no room', () => {
+    const disks = [{ path: META, free: 4 * GB, total: 100 * GB, access: 'writable' as const }];
+    const world = withMachine(brokenFe, C, machine => ({ ...machine, disks }));
+    expect(refusal(world, FE)).toMatchSnapshot({ code: 'E_QUORUM' });
+  });
+
   it('is refused without room for new metadata', () => {
     const full = withDisk(brokenFe, { path: META, free: 4 * GB, total: 100 * GB });
     expect(refusal(full, FE)?.code).toBe('E_DISK_FULL');

@@ -4,6 +4,7 @@ import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
 import type { Problem } from '../../base/error.ts';
 import {
   allBackends,
+  allFrontends,
   type BeNode,
   type ClusterNode,
   type ClusterView,
@@ -19,8 +20,8 @@ import {
   peerFrontendsFor,
 } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
-import { backendDataBytes, type SafetyGate, whyGateFails } from '../world/gates.ts';
-import { whyNodeCouldNotStart } from '../world/health/cluster-health.ts';
+import { backendDataBytes, majority, type SafetyGate, votingFrontendRows, whyGateFails } from '../world/gates.ts';
+import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import type { Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
 import { undeclaredStorageFolders } from '../world/placement.ts';
@@ -137,8 +138,8 @@ const rejoinWave = (node: ClusterNode, reason: string, aside: readonly Operation
 
 function rejoinFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   const { address: host } = node.host;
-  const majority: SafetyGate = { kind: 'intact-majority', node: node.key };
-  const why = whyGateFails(majority, v);
+  const intact: SafetyGate = { kind: 'intact-majority', node: node.key };
+  const why = whyGateFails(intact, v) ?? whyMajorityIsUnsound(v);
   if (why !== null)
     return refuseIfAnyProblems(cannotRejoin(node, 'E_QUORUM', why, 'Repair the other followers first.'));
   const isEmpty = node.machine?.fe.meta === 'empty';
@@ -151,8 +152,20 @@ function rejoinFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   return (
     refuseUnmounted(node) ??
     refuseIfAnyProblems(frontendMachineProblems(v, node)) ??
-    rejoinWave(node, reason, operations, [majority])
+    rejoinWave(node, reason, operations, [intact])
   );
+}
+
+/** Returns why the followers that work could lose their majority at any moment, as by a full disk; null if not. */
+function whyMajorityIsUnsound(v: ClusterView): string | null {
+  const voters = votingFrontendRows(v);
+  const up = allFrontends(v).filter(node => voters.some(row => row === node.row) && isNodeUp(node, v.memory));
+  const unfit = up.flatMap(node => {
+    const finding = whyNodeDoesNotCount(v, node);
+    return finding === null ? [] : `${node.host.address} fails the check ${finding.check.name}`;
+  });
+  if (unfit.length === 0 || up.length - unfit.length >= majority(voters.length)) return null;
+  return `the other followers are no sound majority, because ${abbreviateList(unfit, 3)}`;
 }
 
 function frontendMachineProblems(v: ClusterView, node: FeNode): Problem[] {
