@@ -230,13 +230,16 @@ describeInLab('a cluster that wears out', () => {
   });
 });
 
-/** Keeps texts in variables of one session until a full collection leaves 82 % of the heap, or 91 % are old. */
+/**
+ * Keeps texts in variables of one session until a full collection leaves 82 % of the heap, or 91 % are old. A session
+ * has at most 1,024 variables.
+ */
 async function fillHeap(host: LabHost, session: Connection): Promise<void> {
-  for (let count = 0; count < 10_000; count++) {
+  for (let count = 0; count < 100; count++) {
     const text = await (await fetch(`http://${host.address}:8030/metrics`)).text();
     const value = (sample: string) => Number(text.split(`\n${sample} `)[1]?.split('\n')[0]);
     const old = value('jvm_old_size_bytes{type="used"}') / value('jvm_heap_size_bytes{type="max"}');
     if (old >= (value('jvm_old_gc{type="count"}') > 0 ? 0.82 : 0.91)) return;
-    for (let at = 0; at < 10; at++) await session.query(`SET @text_${count}_${at} = '${'x'.repeat(200_000)}'`);
+    for (let at = 0; at < 10; at++) await session.query(`SET @text_${count}_${at} = '${'x'.repeat(500_000)}'`);
   }
 }
