@@ -73,6 +73,7 @@ describe('the schema', () => {
       'kafka_host',
       'allow_outage',
       'interrupt_jobs',
+      'accept_warnings',
       'variables',
       'timeouts',
     ]);

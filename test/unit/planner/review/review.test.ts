@@ -115,6 +115,7 @@ describe('settings that stand in no file of a machine', () => {
       'ci with ROOT_PASSWORD at docker.io',
       /^The deploy logs in to a registry as ci with ROOT_PASSWORD at docker\.io; before: ci with TOKEN/,
     ],
+    ['accept_warnings', yaml(three), yaml(three, 'accept_warnings: [heap]\n'), [], 'none', 'heap', null],
     ['interrupt_jobs', yaml(three), yaml(three, 'interrupt_jobs: false\n'), [], 'true', 'false', null],
     ['ssh.user', yaml(three), ssh('user: admin'), one, 'root', 'admin', null],
     ['ssh.port', yaml(three), ssh('port: 2222'), one, '22', '2222', null],
