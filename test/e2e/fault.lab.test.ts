@@ -92,16 +92,15 @@ describeInLab('a cluster of several machines', () => {
         expect(await faulty.containers()).toEqual(before);
       });
 
-      it('restarts its other FEs while one would not find room for its metadata, and fails', async () => {
+      it('restarts no FE while one has no room for its metadata, because the other two are its majority', async () => {
         faulty.declare({ defaults: { fe_conf: { qe_max_connection: '4000' } } });
         await faulty.host(2).fillDisk(`${there}/data/fe/meta`, 64 * 2 ** 20);
         const before = await faulty.containers();
         const report = await faulty.run('deploy');
         await faulty.host(2).run(`umount ${there}/data/fe/meta`);
-        expect([report.outcome, codesOf(report)]).toEqual(['failed', ['E_DISK_FULL']]);
+        expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_DISK_FULL']]);
         expect(report.problems[0]?.host).toBe(faulty.host(2).address);
-        const others = [0, 1].map(index => `${faulty.host(index).address} starrocks-fe`);
-        expect(await faulty.touchedSince(before)).toEqual(others);
+        expect(await faulty.touchedSince(before)).toEqual([]);
         faulty.declare();
         await faulty.deploy();
       });

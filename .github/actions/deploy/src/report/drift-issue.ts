@@ -1,4 +1,5 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 import { groupBy } from '../base/group-by.ts';
 import { type Deviation, isHealthTrouble, isUnreadFact } from '../planner/verify/deviation.ts';
 import { addressRangesAsMarkdown, removeAddressFromText } from './addresses.ts';
@@ -66,6 +67,10 @@ export function driftRows(report: RunReport): DriftRow[] {
 
 const driftKey = ({ where, name }: DriftRow): string => `${where} ${name}`.slice(0, 160);
 
+/** Whether a difference with this key may still be there, unseen because of this unread fact. */
+const mayHide = (unread: DriftRow, key: string): boolean =>
+  unread.name !== 'health-unread' || HEALTH_CHECKS.some(({ name }) => key.endsWith(` ${name}`));
+
 const FIRST_SEEN_COMMENT = /<!-- starrocks-ha:seen ([A-Za-z0-9+/=]*) -->/;
 
 /** Reads when each difference was first seen. These times are stored in a hidden comment in the issue's text. */
@@ -106,13 +111,13 @@ export function driftIssue(
   now: string,
 ): { readonly title: string; readonly body: string } | null {
   const found = driftRows(report);
-  // A fact that could not be read opens no issue. It keeps an open one open, and nothing counts as gone meanwhile.
+  // A fact that could not be read opens no issue. It keeps an open one open, and what it may hide is not gone.
   const unread = report.findings.filter(isUnreadFact).map(findingRow);
   if (found.length === 0 && (before === null || unread.length === 0)) return null;
   const all = report.outcome === 'converged' ? [...found, ...unread] : found;
   const seen = readFirstSeen(before);
   const since = {
-    ...(unread.length > 0 && seen),
+    ...Object.fromEntries(Object.entries(seen).filter(([key]) => unread.some(one => mayHide(one, key)))),
     ...Object.fromEntries(all.map(drift => [driftKey(drift), seen[driftKey(drift)] ?? now])),
   };
   const gone = Object.keys(seen).filter(one => since[one] === undefined);
