@@ -6,7 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** As in a real snapshot: each tablet has a header, a list of columns and some data files. */
-const FILES = ['0.dat', '1.dat', '2.dat', 'dcgs_snapshot', 'hdr'];
+const FILES = ['0.dat', '1.dat', '2.dat', '3.dcgs_snapshot', '3.hdr'];
 const PER_TABLE = 10_000;
 const PAGE = 1000;
 const FIRST_ID = 1_000_000;

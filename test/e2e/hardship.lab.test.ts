@@ -188,6 +188,9 @@ describeInLab('a cluster that changes', () => {
     const trust = ['trust', '--yes', '--generated', generated, '--known-hosts', known];
     await promisify(execFile)(process.execPath, [...program(), ...trust]);
 
+    expect(codesOf(await cluster.run('deploy'))).toEqual(['E_STORAGE_LOST']);
+    declare(dead, { disks_lost: true });
+
     const unhealthy: Promise<string | undefined>[] = [];
     const count = async () => (await ask(leader.address, "SHOW PROC '/statistic'"))?.at(-1)?.['UnhealthyTabletNum'];
     const report = await cluster.project.run('deploy', {}, ({ doing }) => {
