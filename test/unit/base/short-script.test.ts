@@ -7,7 +7,7 @@ it('a shorter script lacks indentation, and the lines that are empty or only com
   expect(minifyScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe("if x; then\necho '#c' # d\nfi\n");
 });
 
-it('both scripts of a session fit into one command of a small SSH server, with 2000 bytes of arguments', () => {
+it('both scripts of a session fit into one command of a small SSH server, with 2500 bytes of arguments', () => {
   const scripts = [SESSION_SCRIPT, minifyScript(observeScript)].map(shellQuote).join(' ');
-  expect(Buffer.byteLength(scripts)).toBeLessThan(33_000);
+  expect(Buffer.byteLength(scripts)).toBeLessThan(32_500);
 });

@@ -9,8 +9,12 @@ export function shellQuote(text: string): string {
 }
 
 /**
- * Removes comments, empty lines and indentation from a shell script, because some SSH servers refuse a command above
- * 35000 bytes, and one of our commands holds two scripts. Indentation is removed inside strings and here-documents too,
- * so no script may rely on it.
+ * Removes comments, empty lines, indentation and the blanks around `&&` and `||` from a shell script, because some SSH
+ * servers refuse a command above 35000 bytes, and one of our commands holds two scripts. They are removed inside strings
+ * and here-documents too, so no script may rely on them.
  */
-export const minifyScript = (text: string): string => text.replace(/^[ \t]*(#.*)?\n/gm, '').replace(/^[ \t]+/gm, '');
+export const minifyScript = (text: string): string =>
+  text
+    .replace(/^[ \t]*(#.*)?\n/gm, '')
+    .replace(/^[ \t]+/gm, '')
+    .replace(/ (&&|\|\|) /g, '$1');
