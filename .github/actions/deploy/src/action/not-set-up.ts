@@ -45,7 +45,7 @@ const jobNamesOf = (folder: string): string[] =>
 const hadNoKey = ({ steps = [] }: WorkflowJob): boolean =>
   steps.some(({ name, conclusion }) => name === NOT_SET_UP_STEP && conclusion === 'success');
 
-/** What a job knows of the settings for its cluster. */
+/** The facts from which a job tells whether its cluster is set up. */
 export interface SetupFacts {
   /** '' for the cluster at the top. */
   readonly folder: string;

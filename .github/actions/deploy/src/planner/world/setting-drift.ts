@@ -103,12 +103,14 @@ export interface RunningSetting {
 /** The runtime settings that each node reports, by `address/service`. */
 export type RunningSettings = Readonly<Record<string, KnownOrUnknown<readonly RunningSetting[]>>>;
 
-interface ConfTexts {
+/** The files of each machine: as cluster.yaml declares them, and as the machine has them. */
+export interface ConfTexts {
   readonly wanted: MachineFileReader;
   readonly now: MachineFileReader;
 }
 
-const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader): string =>
+/** Returns the text of the node's conf file; '' if it is unknown. */
+export const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader): string =>
   texts(host.address, confPath(host, service.name)) ?? '';
 
 /** Returns the names of the settings in the compiled conf files of all BEs. */

@@ -61,7 +61,7 @@ export interface World {
   readonly blacklist_denied?: true;
   /** Tables with one or two replicas, as `database.table`. Observed only if a BE may have to stop. */
   readonly low_replica_tables?: KnownOrUnknown<readonly string[]>;
-  /** What the health checks need of each running node, by `address/service`. A run that changes nothing reads more. */
+  /** Facts for the health checks, by `address/service`. A run that may change the cluster reads only settings. */
   readonly vitals?: Readonly<Record<string, NodeVitals>>;
   /** The table of each tablet without a readable replica. Observed only by runs that change nothing. */
   readonly unreadable_tablets?: KnownOrUnknown<readonly string[]>;

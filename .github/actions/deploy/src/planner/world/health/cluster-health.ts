@@ -4,7 +4,7 @@ import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
 import { clusterFactsOf, frontendFactsOf, machineFactsOf, nodeFactsOf } from './health-facts.ts';
 
-/** What a health check has found in one place. */
+/** The result of one health check for one node, one machine or the cluster. */
 export interface HealthFinding {
   readonly check: HealthCheck;
   readonly level: HealthLevel;

@@ -3,32 +3,22 @@ import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { healthSettingNames } from '#compiler/health/health-checks.ts';
 import { type ClusterNode, type ClusterView, observedReleases } from '../cluster-view.ts';
 import { parseCompiledConf } from '../conf-values.ts';
-import { confPath, type MachineFileReader } from '../live-changes.ts';
-import type { RunningSettings } from '../setting-drift.ts';
+import { type ConfTexts, confOf, type RunningSettings } from '../setting-drift.ts';
 import type { UnhealthyTablet } from '../unhealthy-tablets.ts';
 import { type ClusterStatusRows, knownValue, type NodeVitals, type World } from '../world.ts';
-
-/** The files of each machine: as cluster.yaml declares them, and as the machine has them. */
-export interface ConfFiles {
-  readonly wanted: MachineFileReader;
-  readonly now: MachineFileReader;
-}
-
-const confText = ({ host, service }: ClusterNode, files: MachineFileReader): string =>
-  files(host.address, confPath(host, service.name)) ?? '';
 
 /**
  * Returns the keys of `fe_conf` or `be_conf` that this node should know. Keys in capitals are for its start script. A
  * node that still runs another release cannot tell which keys the declared one has.
  */
-export function declaredConfKeys({ desired }: ClusterView, node: ClusterNode, { wanted }: ConfFiles): string[] {
+export function declaredConfKeys({ desired }: ClusterView, node: ClusterNode, { wanted }: ConfTexts): string[] {
   if (observedReleases(node).told !== desired.version) return [];
-  const lines = confText(node, wanted).split(USER_CONF_SECTION_HEADING)[1] ?? '';
+  const lines = confOf(node, wanted).split(USER_CONF_SECTION_HEADING)[1] ?? '';
   return [...parseCompiledConf(lines, {}).keys()].filter(key => /^[a-z]/.test(key));
 }
 
-export const servesTls = (node: ClusterNode, { now }: ConfFiles): boolean =>
-  Boolean(parseCompiledConf(confText(node, now), {}).get('ssl_keystore_location'));
+export const servesTls = (node: ClusterNode, { now }: ConfTexts): boolean =>
+  Boolean(parseCompiledConf(confOf(node, now), {}).get('ssl_keystore_location'));
 
 /**
  * Returns for each node the settings that health checks read: as it reports them, or else as its conf file has them. An
@@ -36,13 +26,13 @@ export const servesTls = (node: ClusterNode, { now }: ConfFiles): boolean =>
  */
 export function vitalsFromSettings(
   v: ClusterView,
-  files: ConfFiles,
+  files: ConfTexts,
   running: RunningSettings,
 ): NonNullable<World['vitals']> {
   const ofNode = (node: ClusterNode): NodeVitals => {
     const answer = running[node.key];
     const listed = answer?.known === true ? answer.value : undefined;
-    const conf = parseCompiledConf(confText(node, files.now), {});
+    const conf = parseCompiledConf(confOf(node, files.now), {});
     const settings = healthSettingNames(node.service.kind).flatMap(name => {
       const value = listed?.find(one => one.name === name)?.value ?? conf.get(name);
       return value === undefined ? [] : [[name, value] as const];

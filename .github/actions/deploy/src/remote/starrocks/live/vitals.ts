@@ -6,12 +6,12 @@ import {
   readOnlyView,
 } from '../../../planner/world/cluster-view.ts';
 import {
-  type ConfFiles,
   declaredConfKeys,
   hasUnhealthyUserTablets,
   servesTls,
   tablesOfUnreadableTablets,
 } from '../../../planner/world/health/vitals.ts';
+import type { ConfTexts } from '../../../planner/world/setting-drift.ts';
 import {
   type KnownOrUnknown,
   knownValue,
@@ -46,7 +46,7 @@ export class LiveVitals {
    * Asks each FE for its metrics and its certificate, and one FE about all BEs and tablets, all at once. Skips nodes
    * that are known to be down or silent: they are reported anyway, and would only cost their time limit.
    */
-  async read(world: World, files: ConfFiles): Promise<Pick<World, 'vitals' | 'unreadable_tablets'>> {
+  async read(world: World, files: ConfTexts): Promise<Pick<World, 'vitals' | 'unreadable_tablets'>> {
     const v = readOnlyView(this.#access.desired, world);
     const [frontends, backends, tablets] = await Promise.all([
       this.#ofFrontends(v, files),
@@ -56,7 +56,7 @@ export class LiveVitals {
     return { vitals: Object.fromEntries([...frontends, ...backends]), ...(tablets && { unreadable_tablets: tablets }) };
   }
 
-  #ofFrontends({ frontends }: ClusterView, files: ConfFiles): Promise<VitalsOfNode[]> {
+  #ofFrontends({ frontends }: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
     const { routes, options } = this.#access;
     const running = frontends.flatMap(node => {
       const ask = node.answers === true && isContainerRunning(node) ? routes.ask(node.host.address) : undefined;
@@ -78,7 +78,7 @@ export class LiveVitals {
     );
   }
 
-  async #ofBackends(v: ClusterView, files: ConfFiles): Promise<VitalsOfNode[]> {
+  async #ofBackends(v: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
     const { backends, world } = v;
     const nodes = backends.filter(({ row, answers }) => row?.alive === true && answers === true);
     if (nodes.length === 0) return [];
