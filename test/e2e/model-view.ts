@@ -1,5 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { Container, ObservedMachine, World } from '#deploy/planner/world/world.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 
 /**
  * Returns the part of a world that planner/world/operation.ts predicts, in a form that makes the model's `now`, `new`

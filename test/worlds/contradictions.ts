@@ -13,7 +13,8 @@ import {
   initialRunProgress,
   readOnlyView,
 } from '#deploy/planner/world/cluster-view.ts';
-import { majority, votingFrontendRows, whyGateFails } from '#deploy/planner/world/gates.ts';
+import { majority, votingFrontendRows } from '#deploy/planner/world/gates/frontend-majority.ts';
+import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 
 /** What each command says of one world. */

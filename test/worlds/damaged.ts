@@ -7,23 +7,14 @@ import {
 } from '#deploy/planner/prove/fault.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
 import { newBackendRow, updateFeData, updateMachine } from '#deploy/planner/world/build-world.ts';
-import { majority } from '#deploy/planner/world/gates.ts';
+import { majority } from '#deploy/planner/world/gates/frontend-majority.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { FeData, LostFolder } from '#deploy/planner/world/node-data.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { isStoragePath, nodeServicesOf } from '#deploy/planner/world/placement.ts';
-import {
-  type ClusterStatusRows,
-  type Container,
-  type FeData,
-  findNodeContainer,
-  findReachedMachine,
-  knownValue,
-  type LostFolder,
-  nodeKey,
-  type ObservedMachine,
-  UPGRADE_SETTING_NAMES,
-  type UpgradeSettings,
-  unknownWithReason,
-  type World,
-} from '#deploy/planner/world/world.ts';
+import type { ClusterStatusRows } from '#deploy/planner/world/status-rows.ts';
+import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '#deploy/planner/world/upgrade-overrides.ts';
+import { findNodeContainer, findReachedMachine, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { addedAgain, emptyMachine, farBehind, withoutRoom, withWrongClock } from '../unit/planner/plan/worlds.ts';
 import type { Damage } from './recipe.ts';
 

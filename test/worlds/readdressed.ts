@@ -1,6 +1,7 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
-import { knownValue, nodeKey, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { stopped } from '../unit/planner/plan/worlds.ts';
 
 /** Gives every second machine whose address the edits changed that address, with all that is on it. */

@@ -3,8 +3,10 @@ import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
-import { type BackendRow, isBackendAt, knownValue, nodeKey, type World } from '#deploy/planner/world/world.ts';
+import { type BackendRow, isBackendAt } from '#deploy/planner/world/status-rows.ts';
+import { nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { undone } from './undone.ts';
 
 /** One change of one node, without any order. */

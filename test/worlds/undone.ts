@@ -1,6 +1,7 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
-import { isBackendAt, nodeKey, type World } from '#deploy/planner/world/world.ts';
+import { isBackendAt } from '#deploy/planner/world/status-rows.ts';
+import { nodeKey, type World } from '#deploy/planner/world/world.ts';
 
 /** Lists what is not as declared on the machines that can be observed. Tablets may take days to leave. */
 export function undone(desired: ClusterJson, was: ClusterJson, world: World): string[] {

@@ -2,7 +2,7 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { MachineChange } from '#deploy/planner/conditions/condition.ts';
-import type { ObservedMachine } from '#deploy/planner/world/world.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { ExaminedMachine, MachineCheckResults } from '#deploy/run/machine-examiner.ts';
 import { examined, wellMachine } from '../planner/conditions/examined.ts';
 import { atTerminal } from './terminal.ts';

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
-import { type FrontendRow, knownValue, type ObservedMachine, unknownWithReason } from '#deploy/planner/world/world.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../planner/plan/worlds.ts';
 import { DAMAGED_HEADERS, DAMAGED_JOURNAL, FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
 import { answersWith, BE, desired, diagnosed, FE, first, healthy, type Sickness, worldWith } from './sick.ts';

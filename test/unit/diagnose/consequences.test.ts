@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { diagnoseCluster, diagnoseFromLog } from '#deploy/diagnose/diagnose.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
 import { cluster, deployed, emptyWorld, silent, withContainer } from '../planner/plan/worlds.ts';
 

@@ -7,7 +7,7 @@ import {
 } from '#deploy/diagnose/container-differences.ts';
 import { emptyObservedMachine } from '#deploy/planner/world/build-world.ts';
 import { parseCompiledConf } from '#deploy/planner/world/conf-values.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { Compiled } from '../planner/world/compiled.ts';
 
 const HOST = '10.0.0.1';

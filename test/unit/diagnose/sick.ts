@@ -1,15 +1,10 @@
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
-import {
-  type BackendRow,
-  type Container,
-  type FrontendRow,
-  knownValue,
-  type ObservedMachine,
-  unknownWithReason,
-  type World,
-} from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { BackendRow, FrontendRow } from '#deploy/planner/world/status-rows.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
 import { cluster, deployed, rowsOf, withMachine } from '../planner/plan/worlds.ts';
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, type World } from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { auditRecord } from '#deploy/report/audit-record.ts';
 import { cluster, deployed } from '../planner/plan/worlds.ts';
 import { report } from './sample.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
-import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { cluster, deployed, emptyWorld, stopped } from '../planner/plan/worlds.ts';
 import { reportOf, unasked } from './days.ts';

@@ -4,8 +4,10 @@ import { DeployError } from '#deploy/base/error.ts';
 import { approvalForPlan } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { Container } from '#deploy/planner/world/observed-machine.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
-import { type Container, knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { converge } from '#deploy/run/converge.ts';
 import type { FleetOperations, ProgressCallback } from '#deploy/run/converge-types.ts';
 import {

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type LockOwner, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { LockOwner } from '#deploy/planner/world/observed-machine.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import { type LockableMachines, lockHosts } from '#deploy/run/locks.ts';
 import { cluster, deployed, emptyMachine, emptyWorld, withMachine } from '../planner/plan/worlds.ts';

@@ -1,8 +1,9 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
-import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import type { MachineSession } from '#deploy/remote/machine/session.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { cluster, deployed, meets, withRows } from '../planner/plan/worlds.ts';

@@ -12,7 +12,8 @@ import {
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue, type World } from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { changeOf, type Edited, edit, editsOf, holdsOnly, named, PLAIN, TRIED } from './edits.ts';
 
 /** What the review of a pull request takes for the world that a deploy meets, once that has staged its files. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
-import { type BackendRow, knownValue, unknownWithReason } from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { BackendRow } from '#deploy/planner/world/status-rows.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { impactIfMachineFails, membersByMachine } from '#deploy/report/machine-states.ts';
 import type { MachineFailureImpact } from '#deploy/report/machine-table.ts';

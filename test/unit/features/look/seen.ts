@@ -1,4 +1,5 @@
-import { type BackendRow, type FrontendRow, knownValue } from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
+import type { BackendRow, FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import type { InventoryContainer, RunningNode } from '#deploy/remote/machine/inventory-types.ts';
 import type { ClusterSurvey, StorageDisk } from '#deploy/remote/starrocks/survey-types.ts';
 

@@ -11,14 +11,10 @@ import {
 import { MACHINE_CONDITIONS } from '#deploy/planner/conditions/all-conditions.ts';
 import { shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { allServicesOf } from '#deploy/planner/world/placement.ts';
-import {
-  knownValue,
-  type ObservedMachine,
-  reachedMachines,
-  unknownWithReason,
-  type World,
-} from '#deploy/planner/world/world.ts';
+import { reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
 import {
   boundToNode,

@@ -1,7 +1,8 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type MachineCheck, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import type { ConnectResult, MachineCheckInput } from '#deploy/planner/conditions/condition.ts';
-import { type ObservedMachine, unknownWithReason } from '#deploy/planner/world/world.ts';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 
 /** The same cluster, whose BEs use the memory of one NUMA node. */

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
-import { whyGateFails } from '#deploy/planner/world/gates.ts';
+import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,

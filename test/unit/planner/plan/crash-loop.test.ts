@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
-import { type Container, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { Container } from '#deploy/planner/world/observed-machine.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, meets, prepared, stopped, story, withContainer } from './worlds.ts';
 
 const HOSTS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];

@@ -1,4 +1,5 @@
-import { type ErrorAnswer, nodeKey, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import { type ErrorAnswer, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { rowsOf } from './worlds.ts';
 
 /** The FE refuses every login, in the words of StarRocks 4.1, and names this role over HTTP. */

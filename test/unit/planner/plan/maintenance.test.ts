@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,

@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
-import { whyGateFails } from '#deploy/planner/world/gates.ts';
-import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
   cluster,

@@ -10,17 +10,12 @@ import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { emptyObservedMachine, worldOfEmptyMachines } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
+import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
+import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
-import {
-  type BackendRow,
-  type ClusterStatusRows,
-  type Container,
-  type FrontendRow,
-  knownValue,
-  type ObservedMachine,
-  type World,
-} from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 
 export const everything = FULL_DEPLOY;
 

@@ -5,8 +5,9 @@ import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, type HostSketch, meets, plannedSteps, story } from '../plan/worlds.ts';
 
 const two = (leader: HostSketch = {}, follower: HostSketch = {}, policy = {}) =>

@@ -4,8 +4,9 @@ import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { failuresAmongPostponedChanges } from '#deploy/planner/world/step.ts';
-import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,

@@ -6,8 +6,11 @@ import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import type { DataFolderCopy } from '#deploy/planner/world/node-data.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { BackendRow } from '#deploy/planner/world/status-rows.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import type { BackendRow, DataFolderCopy, ObservedMachine, World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,

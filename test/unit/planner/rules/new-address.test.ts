@@ -4,12 +4,14 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { summarizeLivePlan } from '#deploy/planner/review/headline.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import {
   statementWithRegisteredAddress,
   withBackendAddressesFromConfig,
 } from '#deploy/planner/world/unmatched-members.ts';
-import { knownValue, type ObservedMachine, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,

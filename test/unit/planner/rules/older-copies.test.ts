@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
-import type { DoubtfulFolder, World } from '#deploy/planner/world/world.ts';
+import type { DoubtfulFolder } from '#deploy/planner/world/node-data.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,

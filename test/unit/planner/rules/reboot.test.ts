@@ -3,8 +3,9 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import type { ObservedMachine, World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, plannedSteps, stopped, withMachine } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);

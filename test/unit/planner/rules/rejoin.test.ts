@@ -5,8 +5,10 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { buildView, EMPTY_RUN_PROGRESS, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import type { Disk } from '#deploy/planner/world/observed-machine.ts';
 import { operationOutcomes } from '#deploy/planner/world/operation.ts';
-import { type Disk, knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
   deployed,

@@ -7,8 +7,9 @@ import {
   unreadableSettingDeviations,
 } from '#deploy/planner/verify/service-deviations.ts';
 import { FULL_DEPLOY, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { findSettingDrift, type RunningSetting } from '#deploy/planner/world/setting-drift.ts';
-import { knownValue, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
 import { Compiled } from '../world/compiled.ts';
 

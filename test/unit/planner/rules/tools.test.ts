@@ -10,8 +10,9 @@ import {
   type RunRequest,
   readOnlyView,
 } from '#deploy/planner/world/cluster-view.ts';
+import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
-import { knownValue, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
   cluster,

@@ -4,9 +4,11 @@ import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
-import { knownValue, type UpgradeSettings, unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { UpgradeSettings } from '#deploy/planner/world/upgrade-overrides.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
   cluster,

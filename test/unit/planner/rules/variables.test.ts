@@ -4,7 +4,8 @@ import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { reviewChange, simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';
 import { updateClusterRows } from '#deploy/planner/world/build-world.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import type { GlobalVariable, World } from '#deploy/planner/world/world.ts';
+import type { GlobalVariable } from '#deploy/planner/world/status-rows.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { plannedSteps } from '../plan/worlds.ts';
 import { side, three } from '../review/sides.ts';
 

@@ -1,11 +1,7 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import {
-  type BackendRow,
-  type ClusterStatusRows,
-  type FrontendRow,
-  knownValue,
-  type World,
-} from '#deploy/planner/world/world.ts';
+import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/status-rows.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { cluster } from '../plan/worlds.ts';
 
 const fePorts = { http_port: 8030, rpc_port: 9020, query_port: 9030, edit_log_port: 9010 };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
-import { stopOperation } from '#deploy/planner/rules/rule.ts';
+import { stopOperation } from '#deploy/planner/rules/step-builders.ts';
 import { buildView, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { type Operation, withGracefulExit } from '#deploy/planner/world/operation.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { expectedMemberChanges } from '#deploy/planner/world/member-rows.ts';
-import { knownValue, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);

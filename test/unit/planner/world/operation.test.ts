@@ -4,8 +4,9 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { operationOutcomes } from '#deploy/planner/world/operation.ts';
-import { unknownWithReason, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
 
 describe('what a cluster does by itself', () => {

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import {
   statementWithRegisteredAddress,
   withBackendAddressesFromConfig,
 } from '#deploy/planner/world/unmatched-members.ts';
-import { knownValue, type World } from '#deploy/planner/world/world.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, rowsOf, withRows } from '../plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import type { ClusterStatusRows, World } from '#deploy/planner/world/world.ts';
+import type { ClusterStatusRows } from '#deploy/planner/world/status-rows.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
 import { cluster, deployed, everything, stopped, withRows } from '../plan/worlds.ts';
 

@@ -4,7 +4,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '#deploy/base/error.ts';
-import { type ObservedMachine, UPGRADE_SETTING_NAMES } from '#deploy/planner/world/world.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import { UPGRADE_SETTING_NAMES } from '#deploy/planner/world/upgrade-overrides.ts';
 import {
   NO_CACHED_FACTS,
   observeScriptArguments,

@@ -18,12 +18,8 @@ import { Duplex, Transform } from 'node:stream';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { DeployError } from '#deploy/base/error.ts';
 import { shellQuote } from '#deploy/base/shell-text.ts';
-import {
-  knownValue,
-  UPGRADE_SETTING_NAMES,
-  type UpgradeSettings,
-  unknownWithReason,
-} from '#deploy/planner/world/world.ts';
+import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '#deploy/planner/world/upgrade-overrides.ts';
 import historyScript from '#deploy/remote/machine/history.sh';
 import { splitAuditRecords } from '#deploy/remote/machine/history.ts';
 import {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { DeployMarker } from '#deploy/planner/world/world.ts';
+import type { DeployMarker } from '#deploy/planner/world/observed-machine.ts';
 import {
   assertSameRepoAndNewerCommit,
   headOfMain,

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { newFrontendRow } from '#deploy/planner/world/build-world.ts';
-import type { FrontendRow } from '#deploy/planner/world/world.ts';
+import type { FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import { applySettingsWithRollback, type NodeHealth } from '#deploy/remote/starrocks/live-settings.ts';
 import { problemOf } from '../../problem-of.ts';
 import { type FakeFe, fakeFe } from './fake-fe.ts';

@@ -9,8 +9,10 @@ import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import { holdsSecret, secretProperties } from '#compiler/rules/secret-detection.ts';
 import { heapMib, javaOptionsOf, parseCompiledConf, parseHandWrittenConf } from '../planner/world/conf-values.ts';
+import { knownValue } from '../planner/world/known-or-unknown.ts';
+import type { HandMadeContainer } from '../planner/world/observed-machine.ts';
 import { isComputeService, nodeServicesOf } from '../planner/world/placement.ts';
-import { type HandMadeContainer, knownValue, type World } from '../planner/world/world.ts';
+import type { World } from '../planner/world/world.ts';
 import type { DesiredState } from '../remote/repository/desired-state.ts';
 
 /**

@@ -25,9 +25,11 @@ import {
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
+import type { KnownOrUnknown } from '../planner/world/known-or-unknown.ts';
 import { memberEndpoint } from '../planner/world/member-rows.ts';
+import type { ObservedMachine } from '../planner/world/observed-machine.ts';
 import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';
-import type { KnownOrUnknown, ObservedMachine, World } from '../planner/world/world.ts';
+import type { World } from '../planner/world/world.ts';
 import type { ProbeAnswer } from '../remote/machine/probe.ts';
 import { KNOWN_CAUSES } from './causes.ts';
 import type { Diagnosis } from './diagnosis.ts';

@@ -15,9 +15,10 @@ import {
 } from '../planner/conditions/condition.ts';
 import { type Route, routesBetweenNodes, routesFromProxiesAndMonitoring } from '../planner/conditions/network.ts';
 import type { ParallelStepWave } from '../planner/plan/plan.ts';
+import type { ObservedMachine } from '../planner/world/observed-machine.ts';
 import { hasNoNodes } from '../planner/world/placement.ts';
 import { RESTART_ACTIONS, type StepAction } from '../planner/world/step.ts';
-import { type ObservedMachine, reachedMachines, type World } from '../planner/world/world.ts';
+import { reachedMachines, type World } from '../planner/world/world.ts';
 import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/probe.ts';
 
 /** The result of one check on one machine. */

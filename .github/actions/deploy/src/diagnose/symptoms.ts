@@ -4,7 +4,7 @@ import type { MachineCondition } from '../planner/conditions/condition.ts';
 import { describeSmallStorageDisk } from '../planner/conditions/disks.ts';
 import { describeBlockedRoute, isBlockedConnection } from '../planner/conditions/network.ts';
 import { type FeNode, isContainerRunning, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
-import { majority } from '../planner/world/gates.ts';
+import { majority } from '../planner/world/gates/frontend-majority.ts';
 import { isTimedOutAnswer } from '../planner/world/member-rows.ts';
 import { openedPorts } from '../planner/world/placement.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';

@@ -4,17 +4,11 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow } from '../planner/world/build-world.ts';
 import { type ClusterNode, isComputeNode, readOnlyView, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
-import { majority } from '../planner/world/gates.ts';
+import { majority } from '../planner/world/gates/frontend-majority.ts';
+import { type KnownOrUnknown, unknownWithReason } from '../planner/world/known-or-unknown.ts';
 import { isTimedOutAnswer } from '../planner/world/member-rows.ts';
-import {
-  type BackendRow,
-  type ErrorAnswer,
-  errorAnswerOf,
-  type FrontendRow,
-  type KnownOrUnknown,
-  unknownWithReason,
-  type World,
-} from '../planner/world/world.ts';
+import type { BackendRow, FrontendRow } from '../planner/world/status-rows.ts';
+import { type ErrorAnswer, errorAnswerOf, type World } from '../planner/world/world.ts';
 import { tabletHealthOf } from '../remote/starrocks/replicas.ts';
 import type { ClusterSurvey, LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import {

@@ -4,14 +4,10 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import { DeployError, type Problem } from '../base/error.ts';
 import { shellQuote } from '../base/shell-text.ts';
 import type { Plan } from '../planner/plan/plan.ts';
-import { majority } from '../planner/world/gates.ts';
-import {
-  type KnownOrUnknown,
-  knownValue,
-  type LockOwner,
-  type ObservedMachine,
-  type World,
-} from '../planner/world/world.ts';
+import { majority } from '../planner/world/gates/frontend-majority.ts';
+import { type KnownOrUnknown, knownValue } from '../planner/world/known-or-unknown.ts';
+import type { LockOwner, ObservedMachine } from '../planner/world/observed-machine.ts';
+import type { World } from '../planner/world/world.ts';
 import type { MachineSession } from '../remote/machine/session.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './cluster-machines.ts';

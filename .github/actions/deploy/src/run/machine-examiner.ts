@@ -4,7 +4,8 @@ import { evaluateAllMachineConditions, probesForMachineChecks } from '../diagnos
 import type { ConditionResult, MachineChange, MachineCheckInput } from '../planner/conditions/condition.ts';
 import { formatSelfResolvedIps, SELF_RESOLVED_IPS_PROBE_NAME } from '../planner/conditions/host-names.ts';
 import { isBlockedConnection, UNREACHABLE_FROM_PEERS_PROBE_NAME } from '../planner/conditions/network.ts';
-import { type ObservedMachine, reachedMachines } from '../planner/world/world.ts';
+import type { ObservedMachine } from '../planner/world/observed-machine.ts';
+import { reachedMachines } from '../planner/world/world.ts';
 import { machineFixCommand } from '../remote/machine/make-change.ts';
 import { parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
 import { requestedHosts } from './chosen-hosts.ts';

@@ -1,8 +1,10 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
-import { parseStarRocksByteSize } from '../../planner/world/gates.ts';
+import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
+import { unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import { type ClusterStatusRows, unknownWithReason, type World } from '../../planner/world/world.ts';
+import type { ClusterStatusRows } from '../../planner/world/status-rows.ts';
+import type { World } from '../../planner/world/world.ts';
 import { readRestoreRecords } from '../../remote/machine/history.ts';
 import { ClusterSql } from '../../remote/starrocks/cluster-sql.ts';
 import { checkStorage } from '../../remote/starrocks/storage-check.ts';

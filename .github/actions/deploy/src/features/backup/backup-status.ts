@@ -8,7 +8,7 @@ import {
   unreadableBucketDeviation,
 } from '../../planner/verify/backups.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
-import { unknownWithReason } from '../../planner/world/world.ts';
+import { unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import type { ClusterMachines } from '../../run/cluster-machines.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';

@@ -9,7 +9,7 @@ import { hasOnlySafeCharacters } from '#compiler/rules/value-characters.ts';
 import type { DefaultsYamlInput, HostYamlInput, SharedDataYamlInput } from '#compiler/schema/cluster-yaml.ts';
 import { DeployError } from '../../base/error.ts';
 import { leaderRow, renameHostSql } from '../../planner/world/member-rows.ts';
-import type { FrontendRow } from '../../planner/world/world.ts';
+import type { FrontendRow } from '../../planner/world/status-rows.ts';
 import type { InventoryByAddress, MachineInventory } from '../../remote/machine/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';

@@ -17,7 +17,7 @@ import type {
 } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import { toConfSyntax } from '../../planner/world/conf-values.ts';
-import type { BackendRow } from '../../planner/world/world.ts';
+import type { BackendRow } from '../../planner/world/status-rows.ts';
 import type { RunningNode } from '../../remote/machine/inventory-types.ts';
 import type { SettingValues, StorageDisk } from '../../remote/starrocks/survey-types.ts';
 import { containerPathToHostPath, type HostImportContext, parseRunningNodeConf } from './import-context.ts';

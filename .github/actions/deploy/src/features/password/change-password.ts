@@ -1,7 +1,7 @@
 import { DeployError, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import type { ClusterStatusRows } from '../../planner/world/world.ts';
+import type { ClusterStatusRows } from '../../planner/world/status-rows.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { secretWithoutTrailingNewline } from '../../remote/repository/secrets.ts';

@@ -1,9 +1,10 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes } from '../world/placement.ts';
 import { deployMarkerOfOtherCluster } from '../world/unmatched-members.ts';
-import { type ObservedMachine, reachedMachines, type World } from '../world/world.ts';
+import { reachedMachines, type World } from '../world/world.ts';
 import { blockingConditionProblems, evaluateCondition, type MachineCondition } from './condition.ts';
 
 /** The machine must not belong to another cluster. If it does, all its other problems are about that cluster. */

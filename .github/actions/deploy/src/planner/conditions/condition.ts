@@ -4,8 +4,8 @@ import type { HealthCheck } from '#compiler/health/health-check.ts';
 import type { Problem } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes } from '../world/placement.ts';
-import type { ObservedMachine } from '../world/world.ts';
 
 /** The result of an attempt to connect. */
 export const CONNECT_RESULTS = ['open', 'refused', 'timeout', 'unreachable', 'unknown'] as const;

@@ -4,8 +4,8 @@ import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { dataDisksOf } from '../world/health/health-facts.ts';
+import type { Disk } from '../world/observed-machine.ts';
 import { nodeServicesOf } from '../world/placement.ts';
-import type { Disk } from '../world/world.ts';
 import {
   automaticFix,
   conditionFromShellProbes,

@@ -1,6 +1,6 @@
 import type { AuxiliaryService, BeService, ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
+import type { ObservedMachine, PortListener } from '../world/observed-machine.ts';
 import { allServicesOf, openedPorts, portsOfHost } from '../world/placement.ts';
-import type { ObservedMachine, PortListener } from '../world/world.ts';
 import { conditionFromShellProbes, type MachineCheckInput, type MachineCondition } from './condition.ts';
 import { readSysctlCommand, sysctlFix } from './hardware-and-kernel.ts';
 

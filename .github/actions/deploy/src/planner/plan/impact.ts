@@ -13,7 +13,9 @@ import {
   isNodeUp,
   readOnlyView,
 } from '../world/cluster-view.ts';
-import { backendsAcceptingTablets, majority, maxBackendsDown } from '../world/gates.ts';
+import { majority } from '../world/gates/frontend-majority.ts';
+import { backendsAcceptingTablets } from '../world/gates/giving-up-replicas.ts';
+import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
 import { isVoter } from '../world/member-rows.ts';
 import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
 import { stoppedNodes } from '../world/step.ts';

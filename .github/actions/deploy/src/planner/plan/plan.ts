@@ -18,8 +18,11 @@ import {
   type RunRequest,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
+import { type KnownOrUnknown, knownValue } from '../world/known-or-unknown.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
 import { type Operation, worldAfterOperation, worldAfterOperations } from '../world/operation.ts';
 import { allServicesOf } from '../world/placement.ts';
+import type { BackendRow } from '../world/status-rows.ts';
 import {
   asFailingPostponedChange,
   failuresAmongPostponedChanges,
@@ -27,14 +30,7 @@ import {
   type PostponedChange,
   type Step,
 } from '../world/step.ts';
-import {
-  type BackendRow,
-  type KnownOrUnknown,
-  knownValue,
-  nodeKey,
-  type ObservedMachine,
-  type World,
-} from '../world/world.ts';
+import { nodeKey, type World } from '../world/world.ts';
 import { planDigest } from './approval.ts';
 import { decideNext } from './next.ts';
 

@@ -1,6 +1,6 @@
 import type { Problem } from '../../base/error.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
-import { whyAnyGateFails } from '../world/gates.ts';
+import { whyAnyGateFails } from '../world/gates/gates.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 
 /**

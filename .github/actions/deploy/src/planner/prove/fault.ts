@@ -2,17 +2,12 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { updateFeData, updateMachine, withNewLeader } from '../world/build-world.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
+import { knownValue, unknownWithReason } from '../world/known-or-unknown.ts';
 import { withStoppedContainer } from '../world/machine-operations.ts';
 import { missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
-import {
-  type BackendRow,
-  type FrontendRow,
-  knownValue,
-  nodeKey,
-  type ObservedMachine,
-  unknownWithReason,
-  type World,
-} from '../world/world.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
+import type { BackendRow, FrontendRow } from '../world/status-rows.ts';
+import { nodeKey, type World } from '../world/world.ts';
 
 /** A failure between two steps that nobody causes on purpose. */
 export type SimulatedFault =

@@ -1,23 +1,15 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
-import { majority, maxBackendsDown } from '../world/gates.ts';
+import { majority } from '../world/gates/frontend-majority.ts';
+import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
 import { isTimedOutAnswer, missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
+import { type FeData, hasMetadataOfDroppedFe } from '../world/node-data.ts';
 import { type Operation, serviceStoppedBy, worldAfterOperation } from '../world/operation.ts';
 import { isProxyOrMonitoringService, nodeHostAndPort, servicePlacementsOf } from '../world/placement.ts';
+import { type BackendRow, type FrontendRow, isBackendAt } from '../world/status-rows.ts';
 import { type Step, stepTitle } from '../world/step.ts';
-import {
-  type BackendRow,
-  errorAnswerOf,
-  type FeData,
-  type FrontendRow,
-  findReachedMachine,
-  hasMetadataOfDroppedFe,
-  isBackendAt,
-  isNodeResponding,
-  nodeKey,
-  type World,
-} from '../world/world.ts';
+import { errorAnswerOf, findReachedMachine, isNodeResponding, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
 import {
   blacklistViolations,

@@ -1,7 +1,9 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import { missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
-import type { BackendRow, ClusterStatusRows, FrontendRow, ObservedMachine, World } from '../world/world.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow } from '../world/status-rows.ts';
+import type { World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
 
 /**

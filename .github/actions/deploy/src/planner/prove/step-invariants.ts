@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, releaseOfImage, seriesOf } from '#compiler/releases/release-table.ts';
 import type { MachineOperation } from '../world/machine-operations.ts';
+import type { Container, ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import {
   isProxyOrMonitoringService,
@@ -8,17 +9,9 @@ import {
   type ServicePlacement,
   servicePlacementsOf,
 } from '../world/placement.ts';
+import { type BackendRow, isBackendAt } from '../world/status-rows.ts';
 import { type Step, stepTitle } from '../world/step.ts';
-import {
-  type BackendRow,
-  type Container,
-  findNodeContainer,
-  findReachedMachine,
-  isBackendAt,
-  nodeKey,
-  type ObservedMachine,
-  type World,
-} from '../world/world.ts';
+import { findNodeContainer, findReachedMachine, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
 
 interface Listed {

@@ -3,8 +3,10 @@ import type { ClusterJson, FeService } from '#compiler/contract/cluster-json.ts'
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { defaultHealthSetting, judgeHealth } from '#compiler/health/health-checks.ts';
+import { knownValue } from '../world/known-or-unknown.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
 import { servicePlacementsOf } from '../world/placement.ts';
-import { findReachedMachine, knownValue, type ObservedMachine, type World } from '../world/world.ts';
+import { findReachedMachine, type World } from '../world/world.ts';
 
 /** `mounted`: the folder that the FE's container has. `declared`: the one that a new container gets. */
 type MetadataFolder = 'mounted' | 'declared';

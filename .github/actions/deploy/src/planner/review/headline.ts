@@ -6,10 +6,11 @@ import { roughDuration } from '../verify/time-span.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import { type ClusterView, readOnlyView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
 import { hasNewAddress } from '../world/moved-machines.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
 import { isProxy, isProxyOrMonitoringService } from '../world/placement.ts';
 import { groupDrift } from '../world/setting-drift.ts';
 import { describeOutages, RESTART_ACTIONS, type Step, type StepAction, stoppedNodes } from '../world/step.ts';
-import type { ObservedMachine, World } from '../world/world.ts';
+import type { World } from '../world/world.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
 
 const SHOWN = 3;

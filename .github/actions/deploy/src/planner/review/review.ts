@@ -10,11 +10,12 @@ import { emptyObservedMachine, worldOfEmptyMachines } from '../world/build-world
 import { withSqlStateOfBaseCommit } from '../world/by-sql/reconcilers.ts';
 import { FULL_DEPLOY } from '../world/cluster-view.ts';
 import { describeContainerDefinitionChanges } from '../world/describe-changes.ts';
+import { knownValue, unknownWithReason } from '../world/known-or-unknown.ts';
 import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/member-rows.ts';
 import { nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';
 import type { Step } from '../world/step.ts';
-import { knownValue, nodeKey, unknownWithReason, type World } from '../world/world.ts';
+import { nodeKey, type World } from '../world/world.ts';
 import {
   confChangesByFile,
   type DeploySettingChange,

@@ -1,10 +1,11 @@
 import type { Problem } from '../../base/error.ts';
 import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
+import type { HandMadeContainer } from '../world/observed-machine.ts';
 import { declaredAndReportedPorts, isComputeService } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
-import type { HandMadeContainer } from '../world/world.ts';
-import { nodeStep, refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
+import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
+import { nodeStep } from './step-builders.ts';
 
 interface AdoptionCandidate {
   readonly node: ClusterNode;

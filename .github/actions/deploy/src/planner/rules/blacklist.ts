@@ -14,7 +14,8 @@ import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
 import { nodeHostAndPort } from '../world/placement.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
-import { nodeStep, runStepsDecisionOrNull } from './rule.ts';
+import { runStepsDecisionOrNull } from './rule.ts';
+import { nodeStep } from './step-builders.ts';
 
 /*
  * Writes fail if their BE stops, and an FE keeps choosing a BE until the leader has missed its heartbeats. So before a

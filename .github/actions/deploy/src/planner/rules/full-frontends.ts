@@ -6,17 +6,12 @@ import {
   needsNewContainerDefinition,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
-import { type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { errorAnswerOf, isAtConnectionLimit } from '../world/world.ts';
-import {
-  refuseWithNodeProblem,
-  restartExistingContainer,
-  restartStep,
-  restartWithNewContainerDefinition,
-  runStepsDecisionOrNull,
-} from './rule.ts';
+import { restartExistingContainer, restartStep, restartWithNewContainerDefinition } from './restart-strategies.ts';
+import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
 
 const RESTART_ORDER = ['OBSERVER', 'FOLLOWER', 'LEADER'] as const;

@@ -16,26 +16,25 @@ import {
   peerFrontendsFor,
 } from '../world/cluster-view.ts';
 import { needsDataCopyBeforeRestart } from '../world/data-moves.ts';
-import { type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
+import { hasMetadataOfDroppedFe } from '../world/node-data.ts';
 import { type Operation, sqlOperationForNode } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import { hasMetadataOfDroppedFe } from '../world/world.ts';
-import {
-  addBackendOperation,
-  composeUpOperation,
-  moveDataAndComposeUpOperations,
-  nodeStep,
-  refuseWithNodeProblem,
-  restartOperation,
-  runStepsDecisionOrNull,
-  stopOperation,
-} from './rule.ts';
+import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import {
   awaitNodes,
   isFrontendWithoutMetadata,
   mustKeepOldRelease,
   refuseMissingContainerDuringUpgrade,
 } from './start-nodes.ts';
+import {
+  addBackendOperation,
+  composeUpOperation,
+  moveDataAndComposeUpOperations,
+  nodeStep,
+  restartOperation,
+  stopOperation,
+} from './step-builders.ts';
 import { nodeNeedsVersionChange } from './upgrade.ts';
 import { peerListDifference } from './without-restart.ts';
 

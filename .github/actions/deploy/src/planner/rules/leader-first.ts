@@ -1,8 +1,9 @@
 import { allFrontends, type ClusterView, type FeNode, isNodeDown } from '../world/cluster-view.ts';
-import { majority, votingFrontendRows } from '../world/gates.ts';
+import { majority, votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import type { Operation } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import { nodeProblem, nodeStep, postponeChanges, restartOperation, stopOperation } from './rule.ts';
+import { nodeProblem, postponeChanges } from './rule.ts';
+import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
 
 /*
  * A leader tells the BEs to publish a write before its journal has the commit (DatabaseTransactionMgr and

@@ -8,20 +8,14 @@ import {
   isSelectedAndReachable,
   mayFrontendBeJoining,
 } from '../world/cluster-view.ts';
-import { majority, type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { majority } from '../world/gates/frontend-majority.ts';
+import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { formerAddress } from '../world/moved-machines.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { moveMetadataAsideStep } from './join.ts';
-import {
-  composeUpOperation,
-  moveDataAndComposeUpOperations,
-  nodeStep,
-  planProblem,
-  refuseIfAnyProblems,
-  refuseWithNodeProblem,
-  runStepsDecisionOrNull,
-} from './rule.ts';
+import { planProblem, refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { canBeStarted, describeWhyNodeStarts, startWithOldContainerDefinition } from './start-nodes.ts';
+import { composeUpOperation, moveDataAndComposeUpOperations, nodeStep } from './step-builders.ts';
 import { isBalancingSuspended, nodeNeedsVersionChange } from './upgrade.ts';
 
 const founderOf = (v: ClusterView): FeNode | undefined =>

@@ -18,21 +18,15 @@ import {
   unhealthyBackends,
 } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
-import { type SafetyGate, votingFrontendRows, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
+import { votingFrontendRows } from '../world/gates/frontend-majority.ts';
+import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
 import { leaderTransferOperations, type Operation, sqlOperationForNode, withGracefulExit } from '../world/operation.ts';
+import type { TableWithTooManyReplicas } from '../world/status-rows.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import type { TableWithTooManyReplicas } from '../world/world.ts';
-import {
-  frontendStopOrder,
-  nodeProblem,
-  nodeStep,
-  postponeChanges,
-  removeContainerOperation,
-  runStepsDecisionOrNull,
-  stopOperation,
-  waitOrPostpone,
-  waitOrPostponeNodes,
-} from './rule.ts';
+import { frontendStopOrder } from './restart-strategies.ts';
+import { nodeProblem, postponeChanges, runStepsDecisionOrNull } from './rule.ts';
+import { nodeStep, removeContainerOperation, stopOperation } from './step-builders.ts';
+import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
 
 /*
  * These rules remove nodes that cluster.yaml no longer names. The row of a node is dropped last: as long as it exists,

@@ -17,13 +17,15 @@ import {
   unhealthyBackends,
 } from '../world/cluster-view.ts';
 import { dataFoldersOf, pendingDataMoves } from '../world/data-moves.ts';
-import { describeUnmountedDisks, type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
+import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
+import { describeUnmountedDisks } from '../world/gates/giving-up-replicas.ts';
 import { memoize } from '../world/memoize.ts';
 import { findOlderCopy } from '../world/older-copies.ts';
 import { gatesOfOperations, type Operation } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { describeOutageOfRestart } from './outage.ts';
-import { nodeProblem, nodeStep, runStepsDecisionOrNull, stopOperation } from './rule.ts';
+import { nodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { nodeStep, stopOperation } from './step-builders.ts';
 
 /*
  * A BE whose storage folder had data and is empty now does not start by itself, because the disk may only be unmounted.

@@ -1,5 +1,6 @@
 import type { BeService, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
+import { backendDataBytes } from '../world/byte-sizes.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -18,20 +19,15 @@ import {
   needsDataCopyBeforeRestart,
   pendingDataMoves,
 } from '../world/data-moves.ts';
-import { backendDataBytes } from '../world/gates.ts';
+import type { DataFolderCopy } from '../world/node-data.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import { nodeServicesOf, undeclaredStorageFolders } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
-import type { DataFolderCopy, ObservedMachine } from '../world/world.ts';
 import { nodesWhoseRestartCausesOutage } from './outage.ts';
-import {
-  describeDataMoves,
-  nodeProblem,
-  nodeStep,
-  planProblem,
-  postponeChanges,
-  runStepsDecisionOrNull,
-} from './rule.ts';
+import { describeDataMoves } from './restart-reasons.ts';
+import { nodeProblem, planProblem, postponeChanges, runStepsDecisionOrNull } from './rule.ts';
+import { nodeStep } from './step-builders.ts';
 import { pendingVersionChange } from './upgrade.ts';
 
 /*

@@ -1,6 +1,6 @@
 import type { Problem } from '../../base/error.ts';
 import { type ClusterView, isFrontend, isSelectedAndReachable } from '../world/cluster-view.ts';
-import { majority } from '../world/gates.ts';
+import { majority } from '../world/gates/frontend-majority.ts';
 import { memberEndpoint, renameHostSql } from '../world/member-rows.ts';
 import {
   backendsStayingAtOldAddress,
@@ -12,7 +12,8 @@ import {
   possibleOldBackendRows,
 } from '../world/moved-machines.ts';
 import type { PlannerDecision } from '../world/step.ts';
-import { nodeProblem, nodeStep, runStepsDecisionOrNull } from './rule.ts';
+import { nodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { nodeStep } from './step-builders.ts';
 
 /**
  * Tells StarRocks the new address of a BE's machine, so that the BE keeps its id and its tablets. Registered anew, it

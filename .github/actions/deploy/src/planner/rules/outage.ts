@@ -10,7 +10,8 @@ import {
   isNodeDown,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
-import { majority, maxBackendsDown, votingFrontendRows } from '../world/gates.ts';
+import { majority, votingFrontendRows } from '../world/gates/frontend-majority.ts';
+import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
 import { memoize } from '../world/memoize.ts';
 import { nodeProblem, postponeChanges, type Rule } from './rule.ts';
 

@@ -7,9 +7,10 @@ import {
   isSelectedAndReachable,
   staleFiles,
 } from '../world/cluster-view.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import type { ObservedMachine } from '../world/world.ts';
-import { machineStep, pullImageOperation, runStepsDecisionOrNull, uploadFilesOperation } from './rule.ts';
+import { runStepsDecisionOrNull } from './rule.ts';
+import { machineStep, pullImageOperation, uploadFilesOperation } from './step-builders.ts';
 import { keepsOldContainerDefinition } from './upgrade.ts';
 import { filesReplaceableWithoutRestart } from './without-restart.ts';
 

@@ -12,6 +12,7 @@ import {
   requestIncludesService,
   staleFiles,
 } from '../world/cluster-view.ts';
+import type { Container, ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import {
   hasNoNodes,
@@ -21,7 +22,7 @@ import {
   servicePlacementsOf,
 } from '../world/placement.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import { type Container, isNodeResponding, nodeKey, type ObservedMachine } from '../world/world.ts';
+import { isNodeResponding, nodeKey } from '../world/world.ts';
 import {
   composeUpOperation,
   nodeStep,
@@ -29,7 +30,7 @@ import {
   removeContainerOperation,
   stopOperation,
   uploadFilesOperation,
-} from './rule.ts';
+} from './step-builders.ts';
 import { replaceFilesStep } from './without-restart.ts';
 
 /*

@@ -16,7 +16,9 @@ import {
   type ReachedMachine,
   selectedMachines,
 } from '../world/cluster-view.ts';
-import { maxBackendsDown, type SafetyGate, votingFrontendRows, whyAnyGateFails } from '../world/gates.ts';
+import { votingFrontendRows } from '../world/gates/frontend-majority.ts';
+import { type SafetyGate, whyAnyGateFails } from '../world/gates/gates.ts';
+import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
 import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { blacklistOperations } from './blacklist.ts';
@@ -24,17 +26,11 @@ import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from '
 import { dataMissingProblem } from './lost-disks.ts';
 import { describeOutageIfFollowerStops, describeUnavailableData, OUTAGE_HINT } from './outage.ts';
 import { startContainerStep } from './repair.ts';
-import {
-  machineStep,
-  planProblem,
-  refuseIfAnyProblems,
-  refuseWithNodeProblem,
-  runStepsDecisionOrNull,
-  stopOperation,
-  waitOrPostpone,
-} from './rule.ts';
+import { planProblem, refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { postponeIfCouldNotStartAgain } from './start-again.ts';
 import { isFrontendWithoutMetadata } from './start-nodes.ts';
+import { machineStep, stopOperation } from './step-builders.ts';
+import { waitOrPostpone } from './wait-or-postpone.ts';
 
 /** Whether an earlier run was killed before it had rebooted all its machines. */
 const wasCutOff = (v: ClusterView): boolean =>

@@ -30,9 +30,10 @@ import {
   staleFiles,
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand } from '../world/data-moves.ts';
-import { majority } from '../world/gates.ts';
+import { majority } from '../world/gates/frontend-majority.ts';
 import { renameHostSql } from '../world/member-rows.ts';
 import { memoize } from '../world/memoize.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
 import { asFailingPostponedChange, type PostponedChange } from '../world/step.ts';
 import {
@@ -41,7 +42,7 @@ import {
   machineAddressOfMember,
   undeclaredMembers,
 } from '../world/unmatched-members.ts';
-import type { ObservedMachine, World } from '../world/world.ts';
+import type { World } from '../world/world.ts';
 import { dataMissingProblem, lostDataProblems, lostStorageProblems, olderCopyProblems } from './lost-disks.ts';
 import { unmovableDataProblems } from './move-data.ts';
 import { addressChangeProblems } from './new-address.ts';
@@ -360,7 +361,7 @@ const emptyByAnotherName: Refusal = v =>
 
 /**
  * The guards of all runs, by the task from which on they apply. Each step has two more: whether the cluster can
- * spare its node (`world/gates.ts`), and whether that node could start again (`start-again.ts`).
+ * spare its node (`world/gates/`), and whether that node could start again (`start-again.ts`).
  */
 const GUARDS: Readonly<Record<RunTask, readonly Refusal[]>> = {
   anything: [

@@ -2,6 +2,7 @@ import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
 import type { Problem } from '../../base/error.ts';
+import { backendDataBytes } from '../world/byte-sizes.ts';
 import {
   allBackends,
   allFrontends,
@@ -20,23 +21,17 @@ import {
   peerFrontendsFor,
 } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
-import { backendDataBytes, majority, type SafetyGate, votingFrontendRows, whyGateFails } from '../world/gates.ts';
+import { majority, votingFrontendRows } from '../world/gates/frontend-majority.ts';
+import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import type { Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
 import { undeclaredStorageFolders } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { refusalsOfRun } from './refusals.ts';
-import {
-  nodeProblem,
-  nodeStep,
-  planProblem,
-  refuseIfAnyProblems,
-  restartOperation,
-  runStepsDecisionOrNull,
-  stopOperation,
-} from './rule.ts';
+import { nodeProblem, planProblem, refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { awaitNodes } from './start-nodes.ts';
+import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
 
 /*
  * `rejoin` lets one broken node start empty, under its old name or id, and copy everything from the others. Its data

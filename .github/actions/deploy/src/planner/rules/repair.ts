@@ -13,36 +13,22 @@ import {
   requestIncludesHost,
   requestIncludesService,
 } from '../world/cluster-view.ts';
-import {
-  majority,
-  type SafetyGate,
-  votesNeededToDropFollower,
-  votingFrontendRows,
-  whyGateFails,
-} from '../world/gates.ts';
+import { majority, votesNeededToDropFollower, votingFrontendRows } from '../world/gates/frontend-majority.ts';
+import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { memberEndpoint } from '../world/member-rows.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
+import type { BackendRow, FrontendRow } from '../world/status-rows.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { machineAddressOfMember, membersRegisteredByHostName } from '../world/unmatched-members.ts';
-import type { BackendRow, FrontendRow } from '../world/world.ts';
 import { inOrder, postponeIfLeaderCannotStop, runningLeader } from './leader-first.ts';
 import { stopFrontendIfQuorumHolds } from './leave.ts';
 import { describeOutageOfRestart } from './outage.ts';
-import {
-  addBackendOperation,
-  frontendStopOrder,
-  machineStep,
-  nodeStep,
-  planProblem,
-  refuseIfAnyProblems,
-  refuseWithNodeProblem,
-  restartOperation,
-  runStepsDecisionOrNull,
-  stopOperation,
-  waitOrPostpone,
-} from './rule.ts';
+import { frontendStopOrder } from './restart-strategies.ts';
+import { planProblem, refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
+import { addBackendOperation, machineStep, nodeStep, restartOperation, stopOperation } from './step-builders.ts';
+import { waitOrPostpone } from './wait-or-postpone.ts';
 
 /**
  * Refuses `register` and `drop` if a declared node is registered under a host name. Both commands match nodes by

@@ -14,7 +14,9 @@ import {
   needsNewContainerDefinition,
 } from '../world/cluster-view.ts';
 import { needsDataCopyBeforeRestart } from '../world/data-moves.ts';
-import { majority, maxBackendsDown, maxComputeNodesDown, type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { majority } from '../world/gates/frontend-majority.ts';
+import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
+import { maxBackendsDown, maxComputeNodesDown } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
@@ -22,16 +24,8 @@ import { prependBlacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
 import { awaitBackendsDrained, awaitDrains, drainBackends, removeBackends } from './leave.ts';
 import { describeOutageOfRestart, nodesWhoseRestartCausesOutage, postponeRestartsCausingOutage } from './outage.ts';
-import {
-  firstDecisionOfRules,
-  type RestartStrategy,
-  type Rule,
-  restartExistingContainer,
-  restartStep,
-  runStepsDecisionOrNull,
-  waitOrPostpone,
-  waitOrPostponeNodes,
-} from './rule.ts';
+import { type RestartStrategy, restartExistingContainer, restartStep } from './restart-strategies.ts';
+import { firstDecisionOfRules, type Rule, runStepsDecisionOrNull } from './rule.ts';
 import { postponeIfCouldNotStartAgain, whyNodeCouldNotStartAgain } from './start-again.ts';
 import {
   isReleaseChangePostponed,
@@ -40,6 +34,7 @@ import {
   postponeReleaseChangeForOutage,
   restartWithDeclaredVersion,
 } from './upgrade.ts';
+import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
 import { mustWaitForFreedMemory } from './without-restart.ts';
 
 /**

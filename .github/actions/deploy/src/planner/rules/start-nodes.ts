@@ -15,16 +15,11 @@ import {
   unhealthyBackends,
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand, needsDataCopyBeforeRestart } from '../world/data-moves.ts';
-import type { SafetyGate } from '../world/gates.ts';
+import type { SafetyGate } from '../world/gates/gates.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import {
-  moveDataAndComposeUpOperations,
-  nodeStep,
-  refuseWithNodeProblem,
-  restartOperation,
-  restartStep,
-  runStepsDecisionOrNull,
-} from './rule.ts';
+import { restartStep } from './restart-strategies.ts';
+import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { moveDataAndComposeUpOperations, nodeStep, restartOperation } from './step-builders.ts';
 import { mayChangeRelease, nodeNeedsVersionChange, restartWithDeclaredVersion } from './upgrade.ts';
 
 /**

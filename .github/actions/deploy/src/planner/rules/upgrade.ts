@@ -22,20 +22,12 @@ import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import { areUpgradeSettingsEqual, type UpgradeSettings, type World } from '../world/world.ts';
+import { areUpgradeSettingsEqual, type UpgradeSettings } from '../world/upgrade-overrides.ts';
+import type { World } from '../world/world.ts';
 import { nodesWhoseRestartCausesOutage, OUTAGE_HINT } from './outage.ts';
-import {
-  machineStep,
-  nodeProblem,
-  nodeStep,
-  observedContainerRef,
-  planProblem,
-  postponeChanges,
-  type RestartStrategy,
-  type Rule,
-  restartWithNewContainerDefinition,
-  runStepsDecisionOrNull,
-} from './rule.ts';
+import { type RestartStrategy, restartWithNewContainerDefinition } from './restart-strategies.ts';
+import { nodeProblem, planProblem, postponeChanges, type Rule, runStepsDecisionOrNull } from './rule.ts';
+import { machineStep, nodeStep, observedContainerRef } from './step-builders.ts';
 
 /*
  * Upgrades change BEs first, downgrades change FEs first (StarRocks' documentation). Rows and containers show what is

@@ -20,21 +20,14 @@ import {
   staleFiles,
 } from '../world/cluster-view.ts';
 import { memoize } from '../world/memoize.ts';
+import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import { hasNoNodes } from '../world/placement.ts';
 import { groupDrift } from '../world/setting-drift.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import type { ObservedMachine } from '../world/world.ts';
-import {
-  describeMemoryChange,
-  machineStep,
-  nodeStep,
-  observedContainerRef,
-  planProblem,
-  postponeChanges,
-  type Rule,
-  runStepsDecisionOrNull,
-} from './rule.ts';
+import { describeMemoryChange } from './restart-reasons.ts';
+import { planProblem, postponeChanges, type Rule, runStepsDecisionOrNull } from './rule.ts';
+import { machineStep, nodeStep, observedContainerRef } from './step-builders.ts';
 import { isBalancingSuspended, pendingVersionChange } from './upgrade.ts';
 
 /**

@@ -15,17 +15,11 @@ import {
   readOnlyView,
 } from '../world/cluster-view.ts';
 import { memoize } from '../world/memoize.ts';
+import type { BeData } from '../world/node-data.ts';
 import { isProxy, KEEPALIVED, openedPorts, type ServicePlacement, servicePlacementsOf } from '../world/placement.ts';
 import { describeNodes, groupDrift } from '../world/setting-drift.ts';
 import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/virtual-ip.ts';
-import {
-  type BeData,
-  findReachedMachine,
-  isNodeResponding,
-  nodeKey,
-  reachedMachines,
-  type World,
-} from '../world/world.ts';
+import { findReachedMachine, isNodeResponding, nodeKey, reachedMachines, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 import { roughDuration } from './time-span.ts';
 

@@ -3,14 +3,8 @@ import { reportedStartTime } from '../world/cluster-view.ts';
 import { isRestartUnseenByLeader, memberEndpoint } from '../world/member-rows.ts';
 import { formerAddress } from '../world/moved-machines.ts';
 import { declaredEndpoint, servicePlacementsOf } from '../world/placement.ts';
-import {
-  type BackendRow,
-  type ClusterStatusRows,
-  type FrontendRow,
-  findNodeContainer,
-  findReachedMachine,
-  type World,
-} from '../world/world.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow } from '../world/status-rows.ts';
+import { findNodeContainer, findReachedMachine, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
 /** A column whose change shows that somebody touched the node, and its value. */

@@ -8,6 +8,7 @@ import {
   wasNodeNeverDeployed,
 } from '../world/cluster-view.ts';
 import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
+import type { BeData } from '../world/node-data.ts';
 import {
   declaredAndReportedPorts,
   declaredEndpoint,
@@ -15,6 +16,7 @@ import {
   nodeHostAndPort,
   nodeServicesOf,
 } from '../world/placement.ts';
+import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from '../world/status-rows.ts';
 import {
   areRowsFromUnmanagedFe,
   deployMarkerOfOtherCluster,
@@ -22,15 +24,10 @@ import {
   undeclaredMembers,
 } from '../world/unmatched-members.ts';
 import {
-  type BackendRow,
-  type BeData,
-  type ClusterStatusRows,
   errorAnswerOf,
-  type FrontendRow,
   findNodeContainer,
   findReachedMachine,
   isAtConnectionLimit,
-  isBackendAt,
   nodeKey,
   type World,
 } from '../world/world.ts';

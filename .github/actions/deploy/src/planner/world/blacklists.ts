@@ -1,13 +1,13 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from './known-or-unknown.ts';
+import type { ObservedMachine } from './observed-machine.ts';
+import type { BackendRow } from './status-rows.ts';
 import {
-  type BackendRow,
   type BlacklistEntry,
   findNodeContainer,
   findReachedMachine,
   isNodeResponding,
-  knownValue,
   nodeKey,
-  type ObservedMachine,
   type World,
 } from './world.ts';
 

@@ -1,16 +1,10 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { BeIndex, ClusterJson } from '#compiler/contract/cluster-json.ts';
-import {
-  type BackendRow,
-  type ClusterStatusRows,
-  type FeData,
-  type FrontendRow,
-  isBackendAt,
-  knownValue,
-  type ObservedMachine,
-  unknownWithReason,
-  type World,
-} from './world.ts';
+import { knownValue, unknownWithReason } from './known-or-unknown.ts';
+import type { FeData } from './node-data.ts';
+import type { ObservedMachine } from './observed-machine.ts';
+import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from './status-rows.ts';
+import type { World } from './world.ts';
 
 export const EMPTY_FE_DATA: FeData = {
   meta: 'empty',

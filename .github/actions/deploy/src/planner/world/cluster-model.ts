@@ -2,28 +2,22 @@ import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/c
 import { releaseOfImage } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
-import { majority } from './gates.ts';
+import { majority } from './gates/frontend-majority.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from './known-or-unknown.ts';
 import { withStoppedContainer } from './machine-operations.ts';
 import { isVoter, leaderRow } from './member-rows.ts';
+import { type FeData, hasMetadataOfDroppedFe } from './node-data.ts';
+import type { Container, ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, servicePlacementsOf } from './placement.ts';
+import { type BackendRow, type FrontendRow, isBackendAt } from './status-rows.ts';
+import type { UpgradeSettings } from './upgrade-overrides.ts';
 import {
-  type BackendRow,
   type BlacklistEntry,
-  type Container,
-  type FeData,
-  type FrontendRow,
-  hasMetadataOfDroppedFe,
   isAtConnectionLimit,
-  isBackendAt,
   isNodeResponding,
-  type KnownOrUnknown,
-  knownValue,
   type MachinesByAddress,
   nodeKey,
-  type ObservedMachine,
   reachedMachines,
-  type UpgradeSettings,
-  unknownWithReason,
   type World,
 } from './world.ts';
 

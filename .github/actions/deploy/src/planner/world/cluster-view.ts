@@ -5,20 +5,11 @@ import type { PlannerIntent } from '../../base/verbs.ts';
 import { blacklistEntriesForBackend, blacklistedIds } from './blacklists.ts';
 import { hasHeartbeatSince, isVoter, missesHeartbeats, newestHeartbeat } from './member-rows.ts';
 import { memoize } from './memoize.ts';
+import type { FeData } from './node-data.ts';
+import type { Container, ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './placement.ts';
-import {
-  type BackendRow,
-  type ClusterStatusRows,
-  type Container,
-  type FeData,
-  type FrontendRow,
-  isNodeResponding,
-  type MachinesByAddress,
-  nodeKey,
-  type ObservedMachine,
-  reachedMachines,
-  type World,
-} from './world.ts';
+import type { BackendRow, ClusterStatusRows, FrontendRow } from './status-rows.ts';
+import { isNodeResponding, type MachinesByAddress, nodeKey, reachedMachines, type World } from './world.ts';
 
 /** The task of a run, and the part of the cluster that the person has selected for it. */
 export interface RunRequest {

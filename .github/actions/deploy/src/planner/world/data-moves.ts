@@ -1,7 +1,8 @@
 import type { BeService, FeService } from '#compiler/contract/cluster-json.ts';
 import type { ClusterNode } from './cluster-view.ts';
+import type { DataFolderCopy } from './node-data.ts';
+import type { ObservedMachine } from './observed-machine.ts';
 import { isComputeService } from './placement.ts';
-import type { DataFolderCopy, ObservedMachine } from './world.ts';
 
 /** A data folder that is to move. Only the mount's source changes: the container sees no difference. */
 export interface DataMove {

@@ -6,17 +6,13 @@ import {
 } from '#compiler/contract/cluster-json.ts';
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './data-moves.ts';
-import type { SafetyGate } from './gates.ts';
+import type { SafetyGate } from './gates/gates.ts';
 import { memoize } from './memoize.ts';
+import type { BeData, DataFolderCopy } from './node-data.ts';
+import type { Container, ObservedMachine } from './observed-machine.ts';
 import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './placement.ts';
-import {
-  type BeData,
-  type Container,
-  type DataFolderCopy,
-  nodeKey,
-  type ObservedMachine,
-  type UpgradeSettings,
-} from './world.ts';
+import type { UpgradeSettings } from './upgrade-overrides.ts';
+import { nodeKey } from './world.ts';
 
 /** One kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
 interface MachineOperationKind<Fields> {

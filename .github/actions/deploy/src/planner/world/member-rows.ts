@@ -1,7 +1,9 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
+import type { KnownOrUnknown } from './known-or-unknown.ts';
 import { memoize } from './memoize.ts';
-import type { BackendRow, FrontendRow, KnownOrUnknown, World } from './world.ts';
+import type { BackendRow, FrontendRow } from './status-rows.ts';
+import type { World } from './world.ts';
 
 export const nodeKindOfMember = (row: FrontendRow | BackendRow): string =>
   'edit_log_port' in row ? 'FE' : row.computes === true ? 'compute node' : 'BE';

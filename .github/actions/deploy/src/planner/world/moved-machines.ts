@@ -12,8 +12,9 @@ import {
 import { missesHeartbeats, newestHeartbeat } from './member-rows.ts';
 import { memoize } from './memoize.ts';
 import { backendPlacementOf, nodeServicesOf, servicePlacementsOf } from './placement.ts';
+import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX } from './status-rows.ts';
 import { membersRegisteredByHostName } from './unmatched-members.ts';
-import { type BackendRow, type FrontendRow, findReachedMachine, IPV4_MAPPED_PREFIX, type World } from './world.ts';
+import { findReachedMachine, type World } from './world.ts';
 
 /**
  * Returns the address in the service's env file on the machine, which is the address at its last start; null if that is

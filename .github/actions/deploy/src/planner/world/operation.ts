@@ -13,7 +13,7 @@ import {
   metadataImagesByFrontend,
   observedReleases,
 } from './cluster-view.ts';
-import type { SafetyGate } from './gates.ts';
+import type { SafetyGate } from './gates/gates.ts';
 import { type MachineOperation, machineOperationDefinition } from './machine-operations.ts';
 import { nodeHostAndPort, type ServicePlacement } from './placement.ts';
 import { forgetDriftOfStoppedNodes } from './setting-drift.ts';

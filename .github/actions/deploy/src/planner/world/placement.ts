@@ -10,7 +10,9 @@ import type {
 import { auxiliaryServiceKinds, auxiliaryServiceName } from '#compiler/monitoring/service-kinds.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { memoize } from './memoize.ts';
-import { type BackendRow, type Container, nodeKey } from './world.ts';
+import type { Container } from './observed-machine.ts';
+import type { BackendRow } from './status-rows.ts';
+import { nodeKey } from './world.ts';
 
 /** A declared service and its host, whether or not the service exists yet. */
 export interface ServicePlacement<S extends FeService | BeService | AuxiliaryService = FeService | BeService> {

@@ -16,20 +16,15 @@ import {
   readOnlyView,
 } from './cluster-view.ts';
 import { confValueEqualsReportedValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
+import { type KnownOrUnknown, knownValue } from './known-or-unknown.ts';
 import {
   confPath,
   type MachineFileReader,
   sameOnAllFrontendsPredicate,
   valueForLiveSettingChange,
 } from './live-changes.ts';
-import {
-  findNodeContainer,
-  type KnownOrUnknown,
-  knownValue,
-  type SettingDrift,
-  UPGRADE_SETTING_NAMES,
-  type World,
-} from './world.ts';
+import { UPGRADE_SETTING_NAMES } from './upgrade-overrides.ts';
+import { findNodeContainer, type SettingDrift, type World } from './world.ts';
 
 export function settingDriftOfNode({ setting_drift }: World, key: string): readonly SettingDrift[] {
   const drift = setting_drift?.[key];

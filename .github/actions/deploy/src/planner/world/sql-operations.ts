@@ -11,16 +11,10 @@ import {
 } from './build-world.ts';
 import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/reconcilers.ts';
 import type { MetadataCheckpointPhase } from './cluster-view.ts';
-import {
-  type BackendRow,
-  type BlacklistEntry,
-  type FeData,
-  type FrontendRow,
-  IPV4_MAPPED_PREFIX,
-  isBackendAt,
-  type UpgradeSettings,
-  type World,
-} from './world.ts';
+import type { FeData } from './node-data.ts';
+import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './status-rows.ts';
+import type { UpgradeSettings } from './upgrade-overrides.ts';
+import type { BlacklistEntry, World } from './world.ts';
 
 /** One kind of statement. `Fields` are its properties besides `kind`. */
 interface StatementKind<Fields> {

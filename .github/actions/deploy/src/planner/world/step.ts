@@ -1,7 +1,7 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
 import { SQL_STEP_TITLES } from './by-sql/reconcilers.ts';
-import type { SafetyGate } from './gates.ts';
+import type { SafetyGate } from './gates/gates.ts';
 import { type Operation, serviceStoppedBy } from './operation.ts';
 import { nodeKey } from './world.ts';
 

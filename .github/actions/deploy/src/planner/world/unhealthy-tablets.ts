@@ -1,5 +1,6 @@
 import { allBackends, blacklistedBackends, type ClusterView, isNodeUp } from './cluster-view.ts';
-import { majority, maxBackendsDown } from './gates.ts';
+import { majority } from './gates/frontend-majority.ts';
+import { maxBackendsDown } from './gates/stopping-backends.ts';
 
 /** A tablet that StarRocks has yet to repair or to move. */
 export interface UnhealthyTablet {

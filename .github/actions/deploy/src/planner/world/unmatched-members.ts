@@ -12,16 +12,15 @@ import {
 } from './cluster-view.ts';
 import { memberEndpoint, nodeKindOfMember, renameHostSql } from './member-rows.ts';
 import { memoize } from './memoize.ts';
+import type { DeployMarker, ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, isComputeService, servicePlacementsOf } from './placement.ts';
 import {
   type BackendRow,
   type ClusterStatusRows,
-  type DeployMarker,
   type FrontendRow,
   IPV4_MAPPED_PREFIX,
   isBackendAt,
-  type ObservedMachine,
-} from './world.ts';
+} from './status-rows.ts';
 
 /** Returns the IP of an address or host name, as a machine of the cluster resolves it; undefined if unknown. */
 const resolvedIpOf = ({ names = {} }: Pick<ClusterStatusRows, 'names'>, address: string): string | undefined =>

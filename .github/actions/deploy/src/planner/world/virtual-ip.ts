@@ -1,6 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { ObservedMachine } from './observed-machine.ts';
 import { KEEPALIVED, servicePlacementsOf } from './placement.ts';
-import { type ObservedMachine, reachedMachines, type World } from './world.ts';
+import { reachedMachines, type World } from './world.ts';
 
 /** Returns the address, managed by keepalived, to which all clients connect; null if the cluster has none. */
 export function virtualIpOf(

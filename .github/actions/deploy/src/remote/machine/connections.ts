@@ -4,13 +4,9 @@ import { Semaphore, withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { sshForwardingDisabledError } from '../../planner/conditions/network.ts';
-import {
-  type KnownOrUnknown,
-  knownValue,
-  type ObservedMachine,
-  unknownWithReason,
-  type World,
-} from '../../planner/world/world.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
+import type { ObservedMachine } from '../../planner/world/observed-machine.ts';
+import type { World } from '../../planner/world/world.ts';
 import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
 import { ConnectionPool } from '../ssh/connection-pool.ts';
 import type { SshLoginOptions } from '../ssh/login.ts';

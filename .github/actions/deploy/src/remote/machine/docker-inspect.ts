@@ -1,11 +1,6 @@
 import { parseHandWrittenConf } from '../../planner/world/conf-values.ts';
-import {
-  type Container,
-  type HandMadeContainer,
-  knownValue,
-  type ObservedMachine,
-  unknownWithReason,
-} from '../../planner/world/world.ts';
+import { knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
+import type { Container, HandMadeContainer, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { parseJsonOrNull } from './command-output.ts';
 import type { whyDockerIsUnfit } from './unfit-docker.ts';
 

@@ -4,13 +4,9 @@ import { DeployError } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { becomeRootHint } from '../../planner/conditions/access.ts';
 import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
+import { unknownWithReason } from '../../planner/world/known-or-unknown.ts';
+import type { DeployMarker, LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { allServicesOf, nodeServicesOf, openedPorts, serviceStateFolder } from '../../planner/world/placement.ts';
-import {
-  type DeployMarker,
-  type LockOwner,
-  type ObservedMachine,
-  unknownWithReason,
-} from '../../planner/world/world.ts';
 import { parseImageEnv, parseJsonOrNull, splitIntoLineGroups } from './command-output.ts';
 import {
   addConfFileToContainer,

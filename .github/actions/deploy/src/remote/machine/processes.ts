@@ -1,6 +1,6 @@
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { PortListener } from '../../planner/world/world.ts';
+import type { PortListener } from '../../planner/world/observed-machine.ts';
 import { splitIntoLineGroups } from './command-output.ts';
 
 export function parsePortListeners(

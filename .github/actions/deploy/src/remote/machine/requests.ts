@@ -9,9 +9,10 @@ import {
 } from '#compiler/contract/cluster-json.ts';
 import type { DataMove } from '../../planner/world/data-moves.ts';
 import type { MachineOperation } from '../../planner/world/machine-operations.ts';
+import type { DeployMarker, LockOwner } from '../../planner/world/observed-machine.ts';
 import { stopsService } from '../../planner/world/operation.ts';
 import { nodeServicesOf, serviceStateFolder } from '../../planner/world/placement.ts';
-import { type DeployMarker, type LockOwner, UPGRADE_SETTING_NAMES } from '../../planner/world/world.ts';
+import { UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
 import rebootScript from './reboot.sh';

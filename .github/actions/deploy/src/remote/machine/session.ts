@@ -3,8 +3,8 @@ import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.
 import { DeployError, type Problem } from '../../base/error.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 import { minifyScript, shellQuote } from '../../base/shell-text.ts';
+import type { LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { operationText } from '../../planner/world/operation.ts';
-import type { LockOwner, ObservedMachine } from '../../planner/world/world.ts';
 import type { SshConnection } from '../ssh/connection.ts';
 import type { SshCounters } from '../ssh/counters.ts';
 import containersScript from './containers.sh';

@@ -1,17 +1,9 @@
 import { basename } from 'node:path';
 import type { BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FolderDisk } from '#compiler/health/health-check.ts';
-import {
-  type BeData,
-  type DataFolderCopy,
-  type Disk,
-  type DoubtfulFolder,
-  type FeData,
-  type LostFolder,
-  type ObservedMachine,
-  UPGRADE_SETTING_NAMES,
-  type UpgradeSettings,
-} from '../../planner/world/world.ts';
+import type { BeData, DataFolderCopy, DoubtfulFolder, FeData, LostFolder } from '../../planner/world/node-data.ts';
+import type { Disk, ObservedMachine } from '../../planner/world/observed-machine.ts';
+import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/upgrade-overrides.ts';
 import { splitIntoLineGroups } from './command-output.ts';
 
 export function parseFeData(text: string): FeData {

@@ -1,6 +1,6 @@
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
-import type { DeployMarker } from '../../planner/world/world.ts';
+import type { DeployMarker } from '../../planner/world/observed-machine.ts';
 import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../github/client.ts';
 import { gitUrlRepository } from '../github/server.ts';
 

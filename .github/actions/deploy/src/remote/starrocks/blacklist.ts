@@ -1,11 +1,7 @@
 import { DeployError } from '../../base/error.ts';
-import {
-  type BackendRow,
-  type BlacklistEntry,
-  type KnownOrUnknown,
-  knownValue,
-  unknownWithReason,
-} from '../../planner/world/world.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
+import type { BackendRow } from '../../planner/world/status-rows.ts';
+import type { BlacklistEntry } from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/tcp.ts';
 import type { SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, withFeConnection } from './cluster-state.ts';

@@ -3,16 +3,12 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { AuxiliaryServiceKind } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
-import { majority } from '../../planner/world/gates.ts';
+import { majority } from '../../planner/world/gates/frontend-majority.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { isVoter, leaderRow, timedOutAnswer } from '../../planner/world/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import {
-  type ClusterStatusRows,
-  type KnownOrUnknown,
-  knownValue,
-  type NodeAnswer,
-  unknownWithReason,
-} from '../../planner/world/world.ts';
+import type { ClusterStatusRows } from '../../planner/world/status-rows.ts';
+import type { NodeAnswer } from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/tcp.ts';
 import type { SqlConnection } from './client.ts';
 import { checkDeployRights } from './deploy-user.ts';

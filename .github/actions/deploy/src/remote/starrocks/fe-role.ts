@@ -1,4 +1,4 @@
-import type { FrontendRow } from '../../planner/world/world.ts';
+import type { FrontendRow } from '../../planner/world/status-rows.ts';
 import { type MachineRoute, withStreamsToNodePort } from './cluster-state.ts';
 import { httpGet } from './node-http.ts';
 

@@ -2,7 +2,7 @@ import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 import { VARIABLES_SET_BY_NEW_CLUSTER } from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../../base/error.ts';
 import { type SetVariablesStatement, variableHasValue } from '../../planner/world/by-sql/reconcilers.ts';
-import type { GlobalVariable } from '../../planner/world/world.ts';
+import type { GlobalVariable } from '../../planner/world/status-rows.ts';
 import type { SqlConnection } from './client.ts';
 import { sqlLiteral, sqlName } from './quoting.ts';
 import type { SqlRow } from './rows.ts';

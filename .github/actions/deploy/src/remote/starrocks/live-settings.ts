@@ -5,7 +5,7 @@ import type { SetSettingsStatement } from '../../planner/world/by-sql/settings.t
 import { type ClusterNode, reportedStartTime } from '../../planner/world/cluster-view.ts';
 import { confValueEqualsReportedValue, toConfSyntax } from '../../planner/world/conf-values.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
-import { isBackendAt } from '../../planner/world/world.ts';
+import { isBackendAt } from '../../planner/world/status-rows.ts';
 import type { SqlConnection } from './client.ts';
 import { type MachineRoute, type NodeQueryOptions, withStreamsToNodePort } from './cluster-state.ts';
 import { type FeConnectionSettings, withFeLogin } from './login.ts';

@@ -1,6 +1,6 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { type SqlReconcilerStatement, variableHasValue } from '../../planner/world/by-sql/reconcilers.ts';
-import { type ClusterStatusRows, isBackendAt } from '../../planner/world/world.ts';
+import { type ClusterStatusRows, isBackendAt } from '../../planner/world/status-rows.ts';
 import type { SqlConnection } from './client.ts';
 import { createDeployUser } from './deploy-user.ts';
 import { readGlobalVariables, setGlobalVariables } from './global-variables.ts';

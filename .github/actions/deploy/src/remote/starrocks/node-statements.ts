@@ -2,7 +2,7 @@ import { hostPort } from '#compiler/contract/address.ts';
 import { isMachineAddress } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
-import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/world.ts';
+import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/upgrade-overrides.ts';
 
 /** Statements about one node. */
 export type NodeStatement = Exclude<

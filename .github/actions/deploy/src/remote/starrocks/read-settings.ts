@@ -1,7 +1,7 @@
 import { DeployError } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { RunningSetting } from '../../planner/world/setting-drift.ts';
-import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/world.ts';
+import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/upgrade-overrides.ts';
 import type { SqlConnection } from './client.ts';
 import { UNSUPPORTED_RELEASE_HINT } from './rows.ts';
 import { formerNamesOfFeSetting, SHOW_FE_SETTINGS } from './survey-statements.ts';

@@ -1,9 +1,5 @@
-import {
-  type ClusterStatusRows,
-  knownValue,
-  type TableWithTooManyReplicas,
-  unknownWithReason,
-} from '../../planner/world/world.ts';
+import { knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
+import type { ClusterStatusRows, TableWithTooManyReplicas } from '../../planner/world/status-rows.ts';
 import { sqlName } from './quoting.ts';
 import { parseTabletTotals, type SqlRow, SqlRowReader } from './rows.ts';
 import type { ClusterSurvey } from './survey-types.ts';

@@ -6,7 +6,7 @@ import {
   type ClusterStatusRows,
   type FrontendRow,
   IPV4_MAPPED_PREFIX,
-} from '../../planner/world/world.ts';
+} from '../../planner/world/status-rows.ts';
 
 /** A row as text, with the columns in the order of the answer. */
 export type SqlRow = Readonly<Record<string, string>>;

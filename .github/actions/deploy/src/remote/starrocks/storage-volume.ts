@@ -1,7 +1,7 @@
 import { createHash, randomBytes, scryptSync } from 'node:crypto';
 import type { BucketSettings } from '#compiler/contract/cluster-json.ts';
 import { resolveS3Endpoint } from '#compiler/contract/s3-endpoint.ts';
-import type { StorageVolume } from '../../planner/world/world.ts';
+import type { StorageVolume } from '../../planner/world/status-rows.ts';
 import type { SqlConnection } from './client.ts';
 import { propertyList, sqlLiteral, sqlName } from './quoting.ts';
 import { SqlFailure } from './sql-failure.ts';

@@ -1,4 +1,5 @@
-import type { BackendRow, FrontendRow, KnownOrUnknown } from '../../planner/world/world.ts';
+import type { KnownOrUnknown } from '../../planner/world/known-or-unknown.ts';
+import type { BackendRow, FrontendRow } from '../../planner/world/status-rows.ts';
 
 /** Everything that `surveyCluster` read from a running cluster over SQL, as plain data. */
 export interface ClusterSurvey {

@@ -1,14 +1,9 @@
 import { withDeadline } from '../../base/async-limits.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
+import type { OtherReplicas, TableWithTooManyReplicas } from '../../planner/world/status-rows.ts';
 import type { UnhealthyTablet } from '../../planner/world/unhealthy-tablets.ts';
-import {
-  type KnownOrUnknown,
-  knownValue,
-  type OtherReplicas,
-  type TableWithTooManyReplicas,
-  unknownWithReason,
-} from '../../planner/world/world.ts';
 import { dialTcp } from '../ssh/tcp.ts';
 import { connectSql, type SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, withFeConnection, withStreamsToNodePort } from './cluster-state.ts';

@@ -1,6 +1,7 @@
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
-import type { FrontendRow, World } from '../../../planner/world/world.ts';
+import type { FrontendRow } from '../../../planner/world/status-rows.ts';
+import type { World } from '../../../planner/world/world.ts';
 import { isUserDatabase } from '../../../remote/starrocks/databases.ts';
 
 /**

@@ -1,7 +1,8 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { ClusterNode, ClusterView } from '../cluster-view.ts';
 import type { MachineOperation } from '../machine-operations.ts';
-import type { ClusterStatusRows, World } from '../world.ts';
+import type { ClusterStatusRows } from '../status-rows.ts';
+import type { World } from '../world.ts';
 
 /**
  * Describes how to compare and fix one part of cluster.yaml that is applied with SQL, such as root's password.

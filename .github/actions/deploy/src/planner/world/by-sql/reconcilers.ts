@@ -6,7 +6,8 @@ import { type ClusterNode, type ClusterView, isComputeNode, isSelectedAndReachab
 import { confValueEqualsReportedValue } from '../conf-values.ts';
 import type { MachineOperation } from '../machine-operations.ts';
 import { nodeHostAndPort } from '../placement.ts';
-import { type ClusterStatusRows, type GlobalVariable, type World, wantedLocationLabel } from '../world.ts';
+import type { ClusterStatusRows, GlobalVariable } from '../status-rows.ts';
+import { type World, wantedLocationLabel } from '../world.ts';
 import type { SqlConfigDeviation, SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 import { liveSettingsReconciler } from './settings.ts';
 

@@ -9,9 +9,10 @@ import {
   isSelectedAndReachable,
 } from '../cluster-view.ts';
 import { confPath } from '../live-changes.ts';
+import type { Container } from '../observed-machine.ts';
 import { nodeHostAndPort } from '../placement.ts';
 import { settingDriftOfNode, withSettingDriftCleared } from '../setting-drift.ts';
-import { type Container, type LiveSettingChange, nodeKey, type World } from '../world.ts';
+import { type LiveSettingChange, nodeKey, type World } from '../world.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 
 /** Changes settings of a running node until its process ends. An FE passes them on to all other FEs. */

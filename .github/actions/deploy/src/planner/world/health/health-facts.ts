@@ -4,17 +4,12 @@ import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { ClusterFacts, FrontendFacts, MachineFacts, NodeFacts } from '#compiler/health/health-check.ts';
 import { healthSettingValue } from '#compiler/health/health-checks.ts';
 import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
+import { knownValue, unknownWithReason } from '../known-or-unknown.ts';
 import { leaderRow } from '../member-rows.ts';
+import type { ObservedMachine } from '../observed-machine.ts';
 import { servicePlacementsOf } from '../placement.ts';
-import {
-  errorAnswerOf,
-  type FrontendRow,
-  isAtConnectionLimit,
-  knownValue,
-  type MachinesByAddress,
-  type ObservedMachine,
-  unknownWithReason,
-} from '../world.ts';
+import type { FrontendRow } from '../status-rows.ts';
+import { errorAnswerOf, isAtConnectionLimit, type MachinesByAddress } from '../world.ts';
 
 type NodeOnMachine = Pick<ClusterNode, 'service' | 'machine' | 'container'>;
 

@@ -3,9 +3,11 @@ import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { healthSettingNames } from '#compiler/health/health-checks.ts';
 import { type ClusterNode, type ClusterView, observedReleases } from '../cluster-view.ts';
 import { parseCompiledConf } from '../conf-values.ts';
+import { knownValue } from '../known-or-unknown.ts';
 import { type ConfTexts, confOf, type RunningSettings } from '../setting-drift.ts';
+import type { ClusterStatusRows } from '../status-rows.ts';
 import type { UnhealthyTablet } from '../unhealthy-tablets.ts';
-import { type ClusterStatusRows, knownValue, type NodeVitals, type World } from '../world.ts';
+import type { NodeVitals, World } from '../world.ts';
 
 /**
  * Returns the keys of `fe_conf` or `be_conf` that this node should know. Keys in capitals are for its start script. A

@@ -1,15 +1,8 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { allBackends, readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import { deployMarkerOfOtherCluster } from '../../../planner/world/unmatched-members.ts';
-import {
-  isAtConnectionLimit,
-  isNodeResponding,
-  type KnownOrUnknown,
-  knownValue,
-  nodeKey,
-  unknownWithReason,
-  type World,
-} from '../../../planner/world/world.ts';
+import { isAtConnectionLimit, isNodeResponding, nodeKey, type World } from '../../../planner/world/world.ts';
 import type { SqlConnection } from '../client.ts';
 import { type FeQueryOptions, type MachineRoute, queryFeOrFailureReason } from '../cluster-state.ts';
 import { FeChoice } from '../fe-choice.ts';

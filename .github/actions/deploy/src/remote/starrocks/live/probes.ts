@@ -1,16 +1,10 @@
 import type { BeService, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
+import { type KnownOrUnknown, knownValue } from '../../../planner/world/known-or-unknown.ts';
 import { servicePlacementsOf } from '../../../planner/world/placement.ts';
+import { isBackendAt } from '../../../planner/world/status-rows.ts';
 import { isVirtualIpHeldByCluster, virtualIpOf } from '../../../planner/world/virtual-ip.ts';
-import {
-  isBackendAt,
-  type KnownOrUnknown,
-  knownValue,
-  type NodeAnswer,
-  nodeKey,
-  reachedMachines,
-  type World,
-} from '../../../planner/world/world.ts';
+import { type NodeAnswer, nodeKey, reachedMachines, type World } from '../../../planner/world/world.ts';
 import { isPortClosed } from '../../ssh/tcp.ts';
 import { type MachineRoute, probeNode } from '../cluster-state.ts';
 import { readOwnRole } from '../fe-role.ts';

@@ -1,15 +1,12 @@
 import type { BeNode } from '../../../planner/world/cluster-view.ts';
-import type { UnhealthyTablet } from '../../../planner/world/unhealthy-tablets.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import {
   type ClusterStatusRows,
-  findReachedMachine,
   isBackendAt,
-  type KnownOrUnknown,
-  knownValue,
   type TableWithTooManyReplicas,
-  unknownWithReason,
-  type World,
-} from '../../../planner/world/world.ts';
+} from '../../../planner/world/status-rows.ts';
+import type { UnhealthyTablet } from '../../../planner/world/unhealthy-tablets.ts';
+import { findReachedMachine, type World } from '../../../planner/world/world.ts';
 import type { LowReplicaTables } from '../survey-types.ts';
 import {
   countTabletsAtRiskByBe,

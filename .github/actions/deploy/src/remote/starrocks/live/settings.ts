@@ -1,7 +1,8 @@
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { knownValue, unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/placement.ts';
 import type { RunningSettings } from '../../../planner/world/setting-drift.ts';
-import { knownValue, unknownWithReason, type World } from '../../../planner/world/world.ts';
+import type { World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason, queryFeOrNull } from '../cluster-state.ts';
 import { readBeSettings, readFeSettings, readMutableBeSettings, readUpgradeSettings } from '../read-settings.ts';
 import type { ClusterAccess } from './cluster-access.ts';

@@ -1,9 +1,11 @@
 import { DeployError } from '../../../base/error.ts';
 import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
+import { unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import type { BlacklistStatement, SqlStatement } from '../../../planner/world/sql-operations.ts';
+import { isBackendAt } from '../../../planner/world/status-rows.ts';
 import { statementWithRegisteredAddress } from '../../../planner/world/unmatched-members.ts';
-import { isBackendAt, unknownWithReason, type World } from '../../../planner/world/world.ts';
+import type { World } from '../../../planner/world/world.ts';
 import { applyStatement, handLeadershipOver } from '../apply-statement.ts';
 import { changeBlacklist } from '../blacklist.ts';
 import { sqlAccessToFe } from '../cluster-state.ts';

@@ -11,14 +11,9 @@ import {
   servesTls,
   tablesOfUnreadableTablets,
 } from '../../../planner/world/health/vitals.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import type { ConfTexts } from '../../../planner/world/setting-drift.ts';
-import {
-  type KnownOrUnknown,
-  knownValue,
-  type NodeVitals,
-  unknownWithReason,
-  type World,
-} from '../../../planner/world/world.ts';
+import type { NodeVitals, World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
 import { readCertificateExpiry } from '../read-certificate.ts';
 import { readBeMetrics, readFeMetrics } from '../read-metrics.ts';

@@ -1,0 +1,37 @@
+import { forcedRestartReasons } from '#compiler/emit/kept-digests.ts';
+import { renderSize } from '#compiler/rules/size.ts';
+import { type ClusterNode, type ClusterView, staleFiles } from '../world/cluster-view.ts';
+import type { DataMove } from '../world/data-moves.ts';
+import { undeclaredStorageFolders } from '../world/placement.ts';
+import type { MemoryChange } from '../world/world.ts';
+
+/** Names where the data goes: `its data moves to /data1/be`. */
+export const describeDataMoves = (moves: readonly DataMove[]): string =>
+  `its data moves to ${moves.map(({ to }) => to).join(' and ')}`;
+
+/**
+ * Describes why the node restarts: changed container values, changed settings or files, and storage that it gives up.
+ */
+export function describeNodeChange(v: ClusterView, node: ClusterNode): string {
+  const { key, service, container } = node;
+  const left = container === null ? [] : undeclaredStorageFolders(service, container);
+  const without = left.length === 0 ? '' : `; it no longer uses ${left.join(' and ')} (no tablets there)`;
+  const known = [v.world.changed_definitions?.[key], changeOfFiles(v, node)].filter(one => one !== undefined);
+  if (known.length > 0) return `${known.join(', ')}${without}`;
+  const memory = v.world.memory_changes?.[key];
+  return `${memory?.from === undefined ? 'its definition differs' : describeMemoryChange(memory)}${without}`;
+}
+
+function changeOfFiles({ world }: ClusterView, { host, service, machine }: ClusterNode): string | undefined {
+  const stale = new Set(machine === null ? [] : staleFiles(host, machine));
+  const own = host.files.filter(file => file.service === service.name && stale.has(file.path)).map(file => file.path);
+  const settings = own.map(path => world.changed_settings?.[`${host.address}/${path}`]);
+  if (own.length > 0 && !settings.includes(undefined)) return settings.join(', ');
+  const forced = forcedRestartReasons(service.name);
+  if (forced.length > 0) return forced.join(', ');
+  return own.length === 0 ? undefined : `${own.join(', ')} ${own.length === 1 ? 'differs' : 'differ'}`;
+}
+
+/** Describes a change of a container's memory limit, such as `memory limit 2G → 5G`. */
+export const describeMemoryChange = ({ before, after }: MemoryChange): string =>
+  `memory limit ${[before, after].map(bytes => (bytes === 0 ? 'none' : renderSize(bytes))).join(' → ')}`;

@@ -1,0 +1,40 @@
+import type { ClusterNode, ClusterView, FeNode } from '../world/cluster-view.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
+import type { SafetyGate } from '../world/gates/gates.ts';
+import type { Step } from '../world/step.ts';
+import { describeDataMoves, describeNodeChange } from './restart-reasons.ts';
+import { moveDataAndComposeUpOperations, nodeStep, restartOperation } from './step-builders.ts';
+
+/** Returns the action, reason and operations with which a rolling restart restarts one node. */
+export type RestartStrategy = (node: ClusterNode) => Pick<Step, 'action' | 'reason' | 'operations'>;
+
+export const restartWithNewContainerDefinition =
+  (v: ClusterView): RestartStrategy =>
+  node => {
+    const moves = pendingDataMoves(node.service, node.machine);
+    const about =
+      moves.length === 0
+        ? ({ action: 'restart', reason: describeNodeChange(v, node) } as const)
+        : ({ action: 'move', reason: describeDataMoves(moves) } as const);
+    return { ...about, operations: moveDataAndComposeUpOperations(node) };
+  };
+
+export const restartExistingContainer: RestartStrategy = node => ({
+  action: 'restart',
+  reason: 'requested for this run',
+  operations: [restartOperation(node)],
+});
+
+export const restartStep = (
+  node: ClusterNode,
+  roll: RestartStrategy,
+  gates: readonly SafetyGate[],
+  outage: string | null,
+): Step => {
+  const { action, reason, operations } = roll(node);
+  return { ...nodeStep(node, action, reason, operations, gates), outage };
+};
+
+/** FEs stop in the order of this number: observers, followers, and then the leader. */
+export const frontendStopOrder = ({ rows }: ClusterView, { row, host }: FeNode): number =>
+  row?.role === 'OBSERVER' ? 0 : host.address === rows?.leader ? 2 : 1;

@@ -1,0 +1,95 @@
+import type { Problem } from '../../base/error.ts';
+import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../world/blacklists.ts';
+import {
+  type BeNode,
+  blacklistedBackends,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  hasLostData,
+  isContainerRunning,
+  isFrontend,
+  isNodeUp,
+  unhealthyTabletBaseline,
+} from '../world/cluster-view.ts';
+import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { nodeProblem, postponeChanges } from './rule.ts';
+
+/**
+ * Decides what to do when a safety check blocks a step. Waits up to `limit` seconds if a node or tablet is recovering,
+ * so that the check may pass later. Otherwise postpones the step, because the wait would never end.
+ */
+export function waitOrPostpone(
+  v: ClusterView,
+  node: ClusterNode,
+  reason: string,
+  limit: number,
+  what = 'restarted',
+): PlannerDecision {
+  const recovering = [...v.frontends, ...v.backends].filter(
+    other =>
+      other.machine !== null &&
+      isContainerRunning(other) &&
+      other.row !== null &&
+      (!isNodeUp(other, v.memory) || (other !== node && mayCatchUp(v, other))) &&
+      !hasLostData(other),
+  );
+  const tablets_left = isKeptOut(v) ? 0 : (v.rows?.unhealthy_tablets ?? 0) - unhealthyTabletBaseline(v);
+  if (recovering.length > 0 || tablets_left > 0 || blacklistsSettle(v)) {
+    return {
+      kind: 'wait',
+      reason: `${node.key} may be ${what}`,
+      hosts: recovering.map(other => other.host.address),
+      service: null,
+      limit_seconds: limit,
+      ...(tablets_left > 0 && { tablets_left }),
+    };
+  }
+  return postponeChanges([closedGateProblem(node, reason, what)]);
+}
+
+/** Whether the node is an FE that does not count for the majority, for a reason that needs no person. */
+const mayCatchUp = (v: ClusterView, node: FeNode | BeNode): boolean =>
+  isFrontend(node) && whyNodeDoesNotCount(v, node)?.check.costsFrontend === 'vote';
+
+/**
+ * Whether a run or a person keeps a working BE blacklisted. It misses every new write, so waiting cannot make its
+ * tablets healthy.
+ */
+const isKeptOut = (v: ClusterView): boolean =>
+  blacklistedBackends(v).some(
+    node => isNodeUp(node, v.memory) && blacklistEntriesForBackend(v.world, node).some(({ by }) => by !== 'starrocks'),
+  );
+
+/**
+ * Whether a wait may clear the blacklists: an FE's list is still unread, or has an automatic entry for a healthy BE.
+ */
+const blacklistsSettle = (v: ClusterView): boolean =>
+  frontendsWithUnknownBlacklist(v.world).length > 0 ||
+  blacklistedBackends(v).some(
+    node => isNodeUp(node, v.memory) && blacklistEntriesForBackend(v.world, node).some(({ by }) => by === 'starrocks'),
+  );
+
+/** Like `waitOrPostpone`, for several nodes. The first node must be the one most likely to pass its safety check. */
+export function waitOrPostponeNodes<N extends ClusterNode>(
+  v: ClusterView,
+  nodes: readonly N[],
+  why: (node: N) => string,
+  { limit, what }: { readonly limit: number; readonly what?: string },
+): PlannerDecision | null {
+  const [first] = nodes;
+  if (first === undefined) return null;
+  const answer = waitOrPostpone(v, first, why(first), limit, what);
+  return answer.kind === 'blocked'
+    ? postponeChanges(nodes.map(node => closedGateProblem(node, why(node), what)))
+    : answer;
+}
+
+const closedGateProblem = (node: ClusterNode, reason: string, what = 'restarted'): Problem =>
+  nodeProblem(
+    node,
+    'E_GATE',
+    `${node.service.name} on ${node.host.address} cannot be ${what} now: ${reason}.`,
+    'Fix the nodes named here, then deploy again.',
+  );

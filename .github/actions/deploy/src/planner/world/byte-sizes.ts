@@ -1,0 +1,11 @@
+import type { BackendRow } from './status-rows.ts';
+
+/** Returns how much data the BE has; null if its row does not show that. */
+export const backendDataBytes = ({ raw }: BackendRow): number | null =>
+  parseStarRocksByteSize(raw['DataUsedCapacity'] ?? '');
+
+/** Reads `76.209 GB` as StarRocks prints it (DebugUtil.getByteUint). */
+export function parseStarRocksByteSize(text: string): number | null {
+  const [, number, unit = ''] = /^([\d.]+) ?(B|KB|MB|GB|TB|PB)$/.exec(text) ?? [];
+  return number === undefined ? null : Number(number) * 1024 ** ['B', 'KB', 'MB', 'GB', 'TB', 'PB'].indexOf(unit);
+}

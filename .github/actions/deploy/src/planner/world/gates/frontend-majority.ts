@@ -1,0 +1,105 @@
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { allBackends, allFrontends, type ClusterView, isNodeDown, isNodeUp } from '../cluster-view.ts';
+import { whyNodeDoesNotCount } from '../health/cluster-health.ts';
+import { isVoter } from '../member-rows.ts';
+import { followersByRole } from '../quorum-by-roles.ts';
+import type { FrontendRow } from '../status-rows.ts';
+import type { GateNode, GateNodes } from './gate-subjects.ts';
+
+export const votingFrontendRows = (v: ClusterView) => (v.rows?.frontends ?? []).filter(isVoter);
+
+export const isFrontendRowUp = (v: ClusterView, row: FrontendRow): boolean =>
+  allFrontends(v).some(node => node.row === row && isNodeUp(node, v.memory));
+
+export const majority = (followers: number): number => Math.floor(followers / 2) + 1;
+
+/**
+ * Names, by address, the followers that cannot stand in for the FE on `address`, because they fail a health check. None
+ * if that FE does not count itself: its stop costs no sound vote, and two FEs with one trouble must not block their cure.
+ */
+function unfitStandIns(v: ClusterView, address: string): ReadonlyMap<string, string> {
+  const unfit = new Map<string, string>();
+  for (const node of allFrontends(v)) {
+    const check = node.row?.role === 'OBSERVER' ? undefined : whyNodeDoesNotCount(v, node)?.check;
+    if (check !== undefined) unfit.set(node.host.address, `${node.host.address} fails the check ${check.name}`);
+  }
+  return unfit.has(address) ? new Map() : unfit;
+}
+
+export function whyMajorityNeedsFrontend(v: ClusterView, { node: key }: GateNode): string | null {
+  const node = allFrontends(v).find(candidate => candidate.key === key);
+  if (node === undefined) return `${key} is not an FE of this cluster`;
+  if (v.rows === null) return 'no leader answers, so it is unknown whether the other followers are a majority';
+  if (node.row?.role === 'OBSERVER' || node.row?.last_heartbeat === null || isNodeDown(node)) return null;
+  const followers = votingFrontendRows(v);
+  const others = followers.filter(row => row.host !== node.host.address);
+  const unfit = unfitStandIns(v, node.host.address);
+  const missing = others.filter(row => !isFrontendRowUp(v, row) || unfit.has(row.host));
+  const left = others.length - missing.length;
+  const needed = majority(followers.length);
+  if (left >= needed) return null;
+  const why =
+    missing.length === 0 ? '' : ` (not healthy: ${missing.map(row => unfit.get(row.host) ?? row.host).join(', ')})`;
+  return `without ${node.host.address}, ${left} of ${followers.length} followers remain, but a majority needs ${needed}${why}`;
+}
+
+export function whyMajorityByRolesNeedsFrontend(
+  v: ClusterView,
+  { address }: { readonly address: string },
+): string | null {
+  const { all, inTouch, leaders } = followersByRole(v);
+  if (leaders !== 1) return `${leaders} FEs say that they lead`;
+  const unfit = unfitStandIns(v, address);
+  const others = inTouch.filter(one => one !== address && !unfit.has(one));
+  const [left, needed] = [others.length, majority(all.size)];
+  return left >= needed ? null : `${left} of ${all.size} followers would remain, but a majority needs ${needed}`;
+}
+
+export function whyNotBothFollowersVote(v: ClusterView): string | null {
+  const voters = votingFrontendRows(v);
+  if (voters.length !== 2) return `the cluster has ${plural(voters.length, 'follower')}`;
+  const sick = voters.find(row => !isFrontendRowUp(v, row));
+  return sick === undefined ? null : `the drop needs the votes of both followers, and ${sick.host} is not healthy`;
+}
+
+export function whyOtherNodesAreUnhealthy(v: ClusterView, { nodes: keys }: GateNodes): string | null {
+  const sick = [...allFrontends(v), ...allBackends(v)].find(
+    node => node.row !== null && !keys.includes(node.key) && !isNodeUp(node, v.memory),
+  );
+  if (sick !== undefined) return `${sick.key} is not healthy`;
+  const frontend = allFrontends(v).find(node => keys.includes(node.key));
+  const [unfit = null] = frontend === undefined ? [] : unfitStandIns(v, frontend.host.address).values();
+  return unfit;
+}
+
+/**
+ * Returns how many followers must be up to drop one. The leaving FE counts as a voter until the drop is in the journal,
+ * so this is a majority of all voters, including that FE.
+ */
+export const votesNeededToDropFollower = (v: ClusterView): number => majority(votingFrontendRows(v).length);
+
+export function whyFrontendCannotBeDropped(v: ClusterView, { node: key }: GateNode): string | null {
+  const node = allFrontends(v).find(candidate => candidate.key === key);
+  if (node?.row == null || v.rows === null) return `${key} is not registered, or no leader answers`;
+  if (v.rows.leader === node.host.address) return `${node.host.address} is the leader`;
+  const still = node.machine === null ? !node.row.alive : isNodeDown(node);
+  if (!still) return `${key} runs, or its state is unknown`;
+  if (node.row.role === 'OBSERVER') return null;
+  const others = votingFrontendRows(v).filter(row => row !== node.row);
+  const left = others.filter(row => isFrontendRowUp(v, row)).length;
+  const needed = votesNeededToDropFollower(v);
+  return left >= needed
+    ? null
+    : `${left} of the other ${others.length} followers are up, but a majority needs ${needed}`;
+}
+
+export function whyIntactFollowersAreNoMajority(v: ClusterView, { node: key }: GateNode): string | null {
+  const node = allFrontends(v).find(candidate => candidate.key === key);
+  const voters = votingFrontendRows(v);
+  if (node?.row == null || !voters.includes(node.row)) return null;
+  const intact = voters.filter(row => row !== node.row && isFrontendRowUp(v, row));
+  const needed = majority(voters.length);
+  return intact.length >= needed
+    ? null
+    : `${intact.length} of ${voters.length} followers have their metadata and answer, but a majority needs ${needed}`;
+}

@@ -1,0 +1,107 @@
+import { allBackends, allFrontends, type ClusterView, isNodeDown } from '../cluster-view.ts';
+import { movedBackends } from '../moved-machines.ts';
+import { hasMetadataOfDroppedFe } from '../node-data.ts';
+import { whyDataIsNeeded } from '../other-replicas.ts';
+import { whyFoundingIsForbidden } from './founding.ts';
+import {
+  whyFrontendCannotBeDropped,
+  whyIntactFollowersAreNoMajority,
+  whyMajorityByRolesNeedsFrontend,
+  whyMajorityNeedsFrontend,
+  whyNotBothFollowersVote,
+  whyOtherNodesAreUnhealthy,
+} from './frontend-majority.ts';
+import type { GateNode, GateNodes } from './gate-subjects.ts';
+import {
+  whyBackendIsNotDrained,
+  whyDeadBackendIsNotReplaced,
+  whyLostDisksCannotBeGivenUp,
+  whyTabletsCannotMoveAway,
+} from './giving-up-replicas.ts';
+import {
+  whyOtherBackendsCannotStandIn,
+  whyQueriesNeedComputeNodes,
+  whyReplicasNeedBackends,
+} from './stopping-backends.ts';
+
+/** Returns null if the gate holds, and otherwise the reason why it does not, as one clause. */
+type Check<Fields> = (v: ClusterView, gate: Fields) => string | null;
+
+/** Returns its argument. It only lets the type checker infer the fields of each kind of gate. */
+const gate = <Fields>(check: Check<Fields>) => check;
+
+/** The safety checks ("gates") that a step can require. They must pass in the live cluster right before the step. */
+const gates = {
+  /** No cluster exists: every machine answered, and none has a trace of an FE or a BE. */
+  'nothing-founded': gate<{ readonly founder: string }>(whyFoundingIsForbidden),
+  /** Without this FE, the followers that are up, and that no health check rules out, are still a majority. */
+  'quorum-without': gate<GateNode>(whyMajorityNeedsFrontend),
+  /** Like `quorum-without`, while no FE has a free connection: by the roles that the FEs name over HTTP. */
+  'quorum-by-roles': gate<{ readonly address: string }>(whyMajorityByRolesNeedsFrontend),
+  /** The cluster has exactly two followers, and both are up. */
+  'both-vote': gate<unknown>(whyNotBothFollowersVote),
+  /** The replicas and location labels allow these BEs to be down together. */
+  'replicas-without': gate<GateNodes>(whyReplicasNeedBackends),
+  /**
+   * The other BEs can replace these BEs, which have lost data. Unlike `replicas-without`, this check ignores unhealthy
+   * tablets, because the lost data causes them.
+   */
+  'others-stand-in': gate<GateNodes>(whyOtherBackendsCannotStandIn),
+  /** Enough other compute nodes are up for the queries. */
+  'compute-without': gate<GateNodes>(whyQueriesNeedComputeNodes),
+  /** The node is down already, so that stopping it costs nothing. */
+  'already-down': gate<GateNode>((v, { node: key }) =>
+    [...allFrontends(v), ...allBackends(v)].some(node => node.key === key && isNodeDown(node))
+      ? null
+      : `${key} answers, or its state is unknown`,
+  ),
+  'leader-elsewhere': gate<{ readonly address: string }>((v, { address }) =>
+    v.rows?.leader === address ? `${address} is the leader now` : null,
+  ),
+  /** All other nodes are healthy. This is the only condition for a step whose outage cluster.yaml allows. */
+  'others-healthy': gate<GateNodes>(whyOtherNodesAreUnhealthy),
+  /** The FE is stopped and is not the leader, and the other followers that are up are a majority of all. */
+  'frontend-gone': gate<GateNode>(whyFrontendCannotBeDropped),
+  /** The leader has no row for the node, or one under another name: the cluster does not need its metadata. */
+  'not-a-member': gate<GateNode>((v, { node: key }) =>
+    v.rows !== null &&
+    allFrontends(v).every(
+      node => node.key !== key || node.row === null || hasMetadataOfDroppedFe(node.machine?.fe, node.row),
+    )
+      ? null
+      : `${key} is registered, or no leader answers`,
+  ),
+  /** This BE has moved: it is dead at its registered address, and its data is on the machine with the new address. */
+  'came-here': gate<GateNode>((v, { node: key }) =>
+    movedBackends(v).some(({ node }) => node.key === key) ? null : `${key} is alive at its old address, or has no data`,
+  ),
+  /** Enough other BEs are up for every replica, and their disks have room for the data. */
+  'backends-without': gate<GateNodes>(whyTabletsCannotMoveAway),
+  /** The BE takes no new tablets and holds none. */
+  drained: gate<GateNode>(whyBackendIsNotDrained),
+  /** The BE is dead and holds no tablet, all tablets are healthy, and enough other BEs are up for every replica. */
+  'replaced-elsewhere': gate<GateNode>(whyDeadBackendIsNotReplaced),
+  /**
+   * The BE may give up its lost disks: each of its tablets has enough healthy replicas on other BEs, and those are up.
+   * With `disks_lost: true` in cluster.yaml, it suffices that the other BEs that this run can start are up.
+   */
+  'disks-spared': gate<GateNode>(whyLostDisksCannotBeGivenUp),
+  /** Each tablet of the BE has a complete, healthy replica on another BE that works. */
+  'replicas-elsewhere': gate<GateNode>(whyDataIsNeeded),
+  /** The other followers that have their metadata and are up are a majority of all. */
+  'intact-majority': gate<GateNode>(whyIntactFollowersAreNoMajority),
+};
+
+type Gates = typeof gates;
+
+export type SafetyGate = {
+  [Kind in keyof Gates]: { readonly kind: Kind } & (Gates[Kind] extends Check<infer Fields> ? Fields : never);
+}[keyof Gates];
+
+/** Returns null if the gate holds, and otherwise the reason why it does not, as one clause. */
+export const whyGateFails = (one: SafetyGate, v: ClusterView): string | null =>
+  (gates[one.kind] as Check<SafetyGate>)(v, one);
+
+/** Returns null if all gates hold, and otherwise the reason of the first one that does not. */
+export const whyAnyGateFails = (all: readonly SafetyGate[], v: ClusterView): string | null =>
+  all.map(one => whyGateFails(one, v)).find(reason => reason !== null) ?? null;

@@ -1,0 +1,93 @@
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { parseStarRocksByteSize } from '../byte-sizes.ts';
+import {
+  allBackends,
+  type BeNode,
+  type ClusterView,
+  hasLostData,
+  holdsNoTablets,
+  isComputeNode,
+  isNodeUp,
+  isSelectedAndReachable,
+} from '../cluster-view.ts';
+import type { GateNode, GateNodes } from './gate-subjects.ts';
+
+/** Returns the BEs that are up and not draining, except those with one of these `address/service` keys. */
+export const backendsAcceptingTablets = (v: ClusterView, keys: readonly string[]): BeNode[] =>
+  v.backends.filter(
+    node =>
+      !keys.includes(node.key) &&
+      !isComputeNode(node) &&
+      isNodeUp(node, v.memory) &&
+      node.row?.system_decommissioned === false,
+  );
+
+const tooFew = (left: readonly BeNode[], needed: number): string | null =>
+  left.length < needed
+    ? `only ${plural(left.length, 'BE')} would remain, but each tablet needs ${needed} replicas`
+    : null;
+
+export function whyTabletsCannotMoveAway(v: ClusterView, { nodes: keys }: GateNodes): string | null {
+  const left = backendsAcceptingTablets(v, keys);
+  const few = tooFew(left, v.desired.default_replication_num);
+  if (few !== null) return few;
+  const leaving = allBackends(v).filter(node => keys.includes(node.key) || node.row?.system_decommissioned === true);
+  const data = sum(leaving, 'DataUsedCapacity');
+  const room = sum(left, 'AvailCapacity');
+  if (data === null || room === null || data <= room) return null;
+  return `${gigabytes(data)} of data must move, but the other BEs have only ${gigabytes(room)} free`;
+}
+
+const gigabytes = (bytes: number): string => `${(bytes / 1024 ** 3).toFixed(1)} GB`;
+
+/** Adds up a size column of SHOW BACKENDS for these BEs, in bytes; null if one of them lacks the value. */
+function sum(nodes: readonly BeNode[], column: string): number | null {
+  const sizes = nodes.map(({ row }) => parseStarRocksByteSize(row?.raw[column] ?? ''));
+  return sizes.reduce<number | null>((all, size) => (all === null || size === null ? null : all + size), 0);
+}
+
+export function whyBackendIsNotDrained(v: ClusterView, { node: key }: GateNode): string | null {
+  const row = allBackends(v).find(node => node.key === key)?.row;
+  if (row == null) return `${key} is not registered`;
+  if (row.computes === true) return null;
+  if (!row.system_decommissioned) return `${key} still takes tablets`;
+  return row.tablet_num === 0 ? null : `${key} still holds ${row.tablet_num} tablets`;
+}
+
+export function whyDeadBackendIsNotReplaced(v: ClusterView, { node: key }: GateNode): string | null {
+  const row = v.backends.find(node => node.key === key)?.row;
+  const torn = v.rows?.unhealthy_tablets ?? null;
+  if (row == null) return `${key} is not registered`;
+  if (row.alive) return `${key} is alive`;
+  if (row.tablet_num > 0) return `the leader still counts ${row.tablet_num} tablets on ${key}`;
+  if (torn !== 0) return torn === null ? 'the number of unhealthy tablets is unknown' : `${torn} tablets are unhealthy`;
+  return tooFew(backendsAcceptingTablets(v, [key]), v.desired.default_replication_num);
+}
+
+/** Names the BE's empty folders whose disks are in /etc/fstab but not mounted; null if there are none. */
+export function describeUnmountedDisks(node: BeNode): string | null {
+  const unmounted = node.machine?.be[node.service.name]?.lost?.filter(folder => folder.unmounted) ?? [];
+  if (unmounted.length === 0) return null;
+  return `/etc/fstab has a disk for ${unmounted.map(({ path }) => path).join(' and ')}, and it is not mounted`;
+}
+
+export function whyLostDisksCannotBeGivenUp(v: ClusterView, { node: key }: GateNode): string | null {
+  const node = v.backends.find(one => one.key === key);
+  if (node === undefined || v.rows === null) return `${key} is not a BE of this cluster, or no leader answers`;
+  const unmounted = describeUnmountedDisks(node);
+  if (unmounted !== null) return unmounted;
+  const away = allBackends(v).filter(
+    one => one !== node && one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.memory),
+  );
+  if (node.host.disks_lost === true) {
+    const coming = away.find(one => isSelectedAndReachable(one) && !hasLostData(one));
+    return coming === undefined ? null : `${coming.key} must start first`;
+  }
+  const [sick] = away;
+  if (sick !== undefined) return `${sick.key} is not healthy`;
+  // The cluster keeps nothing on a BE that is not registered.
+  if (node.row === null) return null;
+  const scarce = v.rows.scarce_without?.[node.row.id];
+  if (scarce === undefined) return 'it is unknown whether the other BEs have healthy replicas of its tablets';
+  return scarce === 0 ? null : `${scarce} of its tablets have too few healthy replicas on other BEs`;
+}

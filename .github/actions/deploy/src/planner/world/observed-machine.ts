@@ -1,0 +1,179 @@
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { FolderDisk } from '#compiler/health/health-check.ts';
+import type { BeData, DataFolderCopy, FeData } from './node-data.ts';
+
+/** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
+type Docker =
+  | { readonly known: true; readonly value: { readonly engine: string; readonly compose: string } }
+  | { readonly known: false; readonly reason: string; readonly fix?: string };
+
+/** Everything that one observation found on one machine. */
+export interface ObservedMachine {
+  /** The machine's clock minus the runner's, in milliseconds; 0 if the answer's delay may explain the difference. */
+  readonly clock_skew_ms: number;
+  readonly docker: Docker;
+  /** The last change by this tool; null if it never touched the machine. */
+  readonly marker: DeployMarker | null;
+  /** SHA-256 by path of every file under deploy_dir that is or could be compiled, without data, logs and state. */
+  readonly files: Readonly<Record<string, string>>;
+  /** Texts of conf, env and Compose files that differ from the compiled ones, by path. They may hold secrets. */
+  readonly texts?: Readonly<Record<string, string>>;
+  /** Other machines that were unreachable when they were removed from the cluster, as earlier runs recorded here. */
+  readonly left_unseen?: readonly string[];
+  /** Digests of the compiled host folders that are completely uploaded to the machine's `.staged/` folder. */
+  readonly staged: readonly string[];
+  /** Containers with this cluster's label, in any state. */
+  readonly containers: readonly Container[];
+  /** Containers with our service names that a person started and nobody has adopted yet. */
+  readonly by_hand: readonly HandMadeContainer[];
+  /** Storage folders that a BE's container still uses, that cluster.yaml no longer names, and that hold no tablets. */
+  readonly vacant: readonly string[];
+  /** Copies that a deploy makes in new data folders of cluster.yaml; absent if there are none. */
+  readonly copies?: readonly DataFolderCopy[];
+  /** New data folders of cluster.yaml that already hold something else; absent if there are none. */
+  readonly taken?: readonly string[];
+  /** New data folders in cluster.yaml to which a person has already moved the node's data; absent if there are none. */
+  readonly brought?: readonly string[];
+  /**
+   * Folders (deploy_dir and empty data folders) whose disk is in /etc/fstab but not mounted; absent if there are none.
+   */
+  readonly unmounted?: readonly string[];
+  /** StarRocks that this tool did not start: containers of other projects and plain processes. */
+  readonly strangers: readonly string[];
+  /** The FE metadata on this machine. It is read even if cluster.yaml declares no FE there. */
+  readonly fe: FeData;
+  /** Storage of each declared BE. */
+  readonly be: Readonly<Partial<Record<ServiceName, BeData>>>;
+  readonly listeners: readonly PortListener[];
+  /** The state of the virtual IP on this machine; absent if keepalived neither runs there nor was killed there. */
+  readonly keepalived?: KeepalivedState;
+  readonly disks: readonly Disk[];
+  /** The disks of data folders that a container still uses, while cluster.yaml names others; absent if there are none. */
+  readonly former_disks?: readonly FolderDisk[];
+  /** Bytes of RAM. */
+  readonly memory: number;
+  /** Image id by declared image reference; null if the machine does not have the image. */
+  readonly images: Readonly<Record<string, string | null>>;
+  /** The run that holds the lock now. */
+  readonly lock: LockOwner | null;
+  /**
+   * Progress of a planned reboot: `due` before it, `back` once the machine has a new boot id, and `done` once its nodes
+   * work again. Absent if no run reboots the machine, or if it came back more than a day ago.
+   */
+  readonly reboot?: 'due' | 'back' | 'done';
+  /** This run executes on that machine, or in a container there, so a reboot would end it. */
+  readonly own?: true;
+  /** This run's commands do not run as root on that machine. */
+  readonly visitor?: true;
+}
+
+/** The state of the clients' virtual IP on one machine. */
+export interface KeepalivedState {
+  readonly address: string;
+  /** A network interface of the machine has the address. */
+  readonly holds: boolean;
+  /** Whether keepalived's last report says that this machine has the virtual IP, or is ready to take it over. */
+  readonly ready: boolean;
+}
+
+/** The content of `<deploy_dir>/state/deployed.json`, which every activation and refresh writes. */
+export interface DeployMarker {
+  readonly cluster: string;
+  readonly repository: string;
+  readonly commit: string;
+  readonly run: string;
+  /** ISO 8601. */
+  readonly time: string;
+}
+
+export interface LockOwner {
+  readonly run: string;
+  readonly actor: string;
+  readonly commit: string;
+  /** ISO 8601. */
+  readonly since: string;
+}
+
+export interface Container {
+  readonly service: string;
+  /** Label `starrocks-ha.digest`. */
+  readonly digest: string;
+  readonly image: string;
+  readonly image_id: string;
+  readonly state: 'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead';
+  readonly health: 'none' | 'starting' | 'healthy' | 'unhealthy';
+  /** ISO 8601. */
+  readonly started_at: string;
+  readonly restarts: number;
+  /** Memory limit in bytes; absent if there is none. */
+  readonly memory?: number;
+  /**
+   * Digest of a container definition that could not be applied live, and so needs a restart; absent if there is none.
+   */
+  readonly declines?: string;
+  /** Names of the settings that a run has begun to change live in this container, and has not recorded as done. */
+  readonly changing?: readonly string[];
+  /** How the last process exited; absent if it succeeded, or has not exited since the last start. */
+  readonly exit?: { readonly code: number; readonly oom_killed: boolean };
+  /** Path on the machine by path in the container, for bind mounts. */
+  readonly mounts: Readonly<Record<string, string>>;
+}
+
+/** A container that a person started, with everything that decides whether ours can replace it. */
+export interface HandMadeContainer {
+  readonly service: string;
+  readonly id: string;
+  readonly image: string;
+  readonly state: Container['state'];
+  readonly started_at: string;
+  readonly mounts: Readonly<Record<string, string>>;
+  /** Docker's network mode, such as `host` or the name of a network. */
+  readonly network: string;
+  /** Docker's restart policy, such as `unless-stopped`, `always` or `no`. */
+  readonly restart_policy: string;
+  readonly env: Readonly<Record<string, string>>;
+  /** Names of the variables in `env` that have the value of the image. */
+  readonly env_of_image: readonly string[];
+  /** The container's user, as `1000:1000` or a name; absent if it runs as the image's default user. */
+  readonly user?: string;
+  /** The container's CPU limit, as a number of CPUs; absent if it has none. */
+  readonly cpus?: number;
+  /** The CPUs on which it runs; absent for all. */
+  readonly cpuset?: string;
+  /** NUMA nodes whose memory it may use. */
+  readonly memory_nodes?: string;
+  /** The container's resource limits in bytes, by name; -1 means unlimited. Absent where Docker's default applies. */
+  readonly limits?: Readonly<Record<string, number>>;
+  /** Extra entries that Docker writes into the container's /etc/hosts, as `name:address`; absent if there are none. */
+  readonly extra_hosts?: readonly string[];
+  /**
+   * Folders of the machine with its metadata or data; null for one inside the container. Absent if its conf file could
+   * not be read.
+   */
+  readonly data?: readonly (string | null)[];
+  /** The fe.conf or be.conf that the process uses; null if it could not be read. */
+  readonly conf: string | null;
+  /** The docker-compose.yml that made it, on its machine; absent for `docker run`. */
+  readonly compose_file?: string;
+  /** The differences between this container and the compiled definition, one clause each. */
+  readonly conf_differs: readonly string[];
+}
+
+export interface PortListener {
+  readonly port: number;
+  /** Program name and pid: `nginx (812)`; '?' if the machine does not show them. */
+  readonly owner: string;
+  /** Service of this cluster that uses the port; null for any other program. */
+  readonly service: string | null;
+}
+
+export interface Disk {
+  readonly path: string;
+  /** Free space in bytes. */
+  readonly free: number;
+  readonly total: number;
+  /** `read-only`: the file system is mounted read-only. `forbidden`: the SSH user may not write there. */
+  readonly access: 'writable' | 'read-only' | 'forbidden';
+  /** Where this file system is mounted: `/` for the root disk. Absent if the machine does not tell. */
+  readonly mount?: string;
+}

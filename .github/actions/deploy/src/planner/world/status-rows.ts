@@ -1,0 +1,146 @@
+/** The leader's SHOW FRONTENDS, SHOW BACKENDS and SHOW COMPUTE NODES, with related facts. */
+export interface ClusterStatusRows {
+  /** Address of the FE that answered. It forwards the statement to the leader. */
+  readonly asked: string;
+  /** Address of the leader; null if no row has the role LEADER. */
+  readonly leader: string | null;
+  /** Addresses of all FEs that were the leader at some time during this run. */
+  readonly led?: readonly string[];
+  readonly frontends: readonly FrontendRow[];
+  /**
+   * The IP of each host name, as an FE's machine resolves it. Looked up only if a node is registered under another
+   * address than cluster.yaml declares.
+   */
+  readonly names?: Readonly<Record<string, string>>;
+  /** The rows of SHOW BACKENDS, followed by those of SHOW COMPUTE NODES. */
+  readonly backends: readonly BackendRow[];
+  /** UnhealthyTabletNum of SHOW PROC '/statistic'; null if it could not be read. */
+  readonly unhealthy_tablets: number | null;
+  /** Those of `unhealthy_tablets` that belong to StarRocks' own database; absent if there are none. */
+  readonly own_unhealthy?: number;
+  /** TabletNum and ReplicaNum of SHOW PROC '/statistic'. */
+  readonly tablets?: number | null;
+  /** InconsistentTabletNum: StarRocks compares the replicas of each tablet at night, at one version. */
+  readonly inconsistent_tablets?: number | null;
+  /**
+   * By BackendId: how many tablets would have too few healthy replicas without that BE. Read only for BEs that have
+   * lost a disk. A BE is left out if its number is unknown.
+   */
+  readonly scarce_without?: Readonly<Record<string, number>>;
+  /** By BackendId: where else the tablets of that BE are. Read only for `rejoin`; absent if that is unknown. */
+  readonly other_replicas?: Readonly<Record<string, readonly OtherReplicas[]>>;
+  /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
+  readonly wide_tables?: readonly TableWithTooManyReplicas[];
+  readonly replicas?: number | null;
+  /**
+   * Why StarRocks does not copy tablets now, in its own words. Observed only while a BE drains; absent if it says
+   * nothing.
+   */
+  readonly clone_error?: string;
+  /** Root still logs in without a password, although one is configured. */
+  readonly root_open: boolean;
+  /** StarRocks denies access to the user of cluster.yaml, and the run has logged in as root. */
+  readonly user_missing?: boolean;
+  /**
+   * The cluster's storage volume; null if it has none yet. Absent if cluster.yaml declares none, or if the read failed.
+   */
+  readonly volume?: StorageVolume | null;
+  /**
+   * Global variables that cluster.yaml names, or once named. Absent if there are none, or if they could not be read.
+   */
+  readonly variables?: Readonly<Record<string, GlobalVariable>>;
+}
+
+/** Where else some tablets of one BE are. Tablets of one table with the same answer share an entry. */
+export interface OtherReplicas {
+  /** `database.table` */
+  readonly table: string;
+  /** BackendIds of the other BEs whose replica is complete and healthy, as far as the leader knows. */
+  readonly on: readonly string[];
+}
+
+export interface GlobalVariable {
+  readonly value: string;
+  /** Whether the value is StarRocks' default. */
+  readonly isDefault: boolean;
+}
+
+export interface TableWithTooManyReplicas {
+  readonly database: string;
+  readonly table: string;
+  /** The highest replica count among the table's partitions. */
+  readonly replicas: number;
+  /**
+   * Decides how the replica count is changed: for the `whole` table, for each partition, or never for a materialized
+   * view.
+   */
+  readonly kind: 'whole' | 'partitioned' | 'view';
+}
+
+/** The storage volume in which a cluster on object storage keeps its data. */
+export interface StorageVolume {
+  readonly name: string;
+  readonly location: string;
+  readonly is_default: boolean;
+  /**
+   * Whether the volume is up to date: this tool made the last change of its properties and secrets, and they match
+   * cluster.yaml and the secrets of this run.
+   */
+  readonly current: boolean;
+}
+
+/** A row of SHOW FRONTENDS. 'NULL' is null and 'true' is true here. Times are `YYYY-MM-DD HH:MM:SS` in UTC. */
+export interface FrontendRow {
+  readonly name: string;
+  readonly host: string;
+  readonly edit_log_port: number;
+  readonly query_port: number;
+  readonly role: 'LEADER' | 'FOLLOWER' | 'OBSERVER';
+  readonly cluster_id: string;
+  readonly join: boolean;
+  readonly alive: boolean;
+  readonly replayed_journal_id: number;
+  readonly last_heartbeat: string | null;
+  readonly err_msg: string;
+  readonly start_time: string | null;
+  readonly version: string | null;
+  /** Every column in StarRocks' order, with times in UTC, for the tables that people read. */
+  readonly raw: Readonly<Record<string, string>>;
+}
+
+/**
+ * Makes StarRocks treat an IPv4 address as a host name. StarRocks cannot change a node's IP directly into another IP,
+ * so an address change goes through this form.
+ */
+export const IPV4_MAPPED_PREFIX = '::ffff:';
+
+export interface BackendRow {
+  /** A compute node, which holds no tablets. Absent for a BE. */
+  readonly computes?: true;
+  readonly id: string;
+  readonly host: string;
+  /** The address or name under which StarRocks has registered the BE, if that differs from the one in cluster.yaml. */
+  readonly registered?: string;
+  readonly heartbeat_port: number;
+  readonly be_port: number;
+  readonly http_port: number;
+  readonly brpc_port: number;
+  readonly last_start_time: string | null;
+  readonly last_heartbeat: string | null;
+  /** When the leader last got the list of its tablets; absent for a compute node, and if it never did. */
+  readonly reported?: string;
+  readonly alive: boolean;
+  readonly system_decommissioned: boolean;
+  readonly cluster_decommissioned: boolean;
+  readonly tablet_num: number;
+  readonly err_msg: string;
+  readonly version: string | null;
+  readonly location: string;
+  readonly raw: Readonly<Record<string, string>>;
+}
+
+/** Whether the row belongs to the BE with this address and heartbeat port, which together identify a BE. */
+export const isBackendAt = (
+  row: BackendRow,
+  { host, port }: { readonly host: string; readonly port: number },
+): boolean => row.host === host && row.heartbeat_port === port;

@@ -1,0 +1,17 @@
+/**
+ * Settings that a release change overrides for its duration, with the names of ADMIN SHOW FRONTEND CONFIG. Each FE has
+ * its own values, in memory. All but the last control the tablet scheduler.
+ */
+export const UPGRADE_SETTING_NAMES = [
+  'tablet_sched_max_scheduling_tablets',
+  'tablet_sched_max_balancing_tablets',
+  'tablet_sched_disable_balance',
+  'tablet_sched_disable_colocate_balance',
+  // Skip journal entries that only a newer release knows, instead of exiting with `UNKNOWN Operation Type`.
+  'metadata_ignore_unknown_operation_type',
+] as const;
+
+export type UpgradeSettings = Readonly<Record<(typeof UPGRADE_SETTING_NAMES)[number], string>>;
+
+export const areUpgradeSettingsEqual = (a: UpgradeSettings, b: UpgradeSettings): boolean =>
+  UPGRADE_SETTING_NAMES.every(key => a[key] === b[key]);
