@@ -1,13 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
+import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { failuresAmongPostponedChanges } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
+  becomes,
   cluster,
   deployed,
   everything,
@@ -17,6 +20,7 @@ import {
   rowsOf,
   stopped,
   story,
+  uploaded,
   withBackends,
   withDisksLost,
   withMachine,
@@ -282,6 +286,31 @@ describe('two BEs that have lost a disk each', () => {
       ['give up the lost data of starrocks-be on 10.0.0.3'],
       ['start starrocks-be on 10.0.0.3'],
     ]);
+  });
+});
+
+describe('a BE that has just started without its data, while the leader still shows its replicas as healthy', () => {
+  const changed = cluster([disks, disks, { ...disks, be_conf: 'x' }]);
+  const reportedAt = (reported: string): World =>
+    withBackends(uploaded(changed, becomes(changed, three)), '10.0.0.2', {
+      last_start_time: '2026-01-01 10:00:00',
+      reported,
+    });
+
+  describe.each([
+    ['this run has given up its disk', changed, without(deployed(three), '10.0.0.2')],
+    ['a killed run has started it with disks_lost', withDisksLost(changed, '10.0.0.2'), deployed(three)],
+  ])('and %s', (_, desired, atStart) => {
+    const decide = (world: World) =>
+      decideNext(buildView({ desired, world, request: everything, memory: initialRunProgress(atStart) }));
+
+    it('holds up the restart of another BE until it has reported its tablets twice', () => {
+      expect(decide(reportedAt('2026-01-01 10:00:03'))).toMatchObject({
+        kind: 'wait',
+        reason: '10.0.0.2/starrocks-be has reported its tablets twice',
+      });
+      expect(decide(reportedAt('2026-01-01 10:01:03'))).toMatchObject({ kind: 'wave', title: 'restart BEs' });
+    });
   });
 });
 

@@ -30,7 +30,11 @@ import {
   removeLeftoverContainers,
   replaceLostBackends,
 } from '../rules/leave.ts';
-import { acceptLossOfBackendDisks, stopBackendThatLostData } from '../rules/lost-disks.ts';
+import {
+  acceptLossOfBackendDisks,
+  awaitReportsOfEmptiedBackends,
+  stopBackendThatLostData,
+} from '../rules/lost-disks.ts';
 import { copyBackendData, renameOldDataFolders } from '../rules/move-data.ts';
 import { updateBackendAddresses } from '../rules/new-address.ts';
 import { uploadFilesAndPullImages } from '../rules/prepare.ts';
@@ -137,6 +141,7 @@ const CONVERGE: readonly Rule[] = [
   // Change memory limits before adding nodes: a new node needs the memory that the others on its machine give up.
   applyMemoryLimits,
   addNodes,
+  awaitReportsOfEmptiedBackends,
   replaceLostBackends,
   acceptLossOfBackendDisks,
   startBackendsThatAreDown,

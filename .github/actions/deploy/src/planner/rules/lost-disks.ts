@@ -9,8 +9,10 @@ import {
   hasLostAllStorage,
   hasLostData,
   hasLostSomeStorage,
+  holdsNoTablets,
   isComputeNode,
   isNodeDown,
+  isNodeUp,
   isRunningWithLostData,
   isSelectedAndReachable,
   lacksTabletsThatLeaderCounts,
@@ -22,6 +24,7 @@ import { describeUnmountedDisks } from '../world/gates/giving-up-replicas.ts';
 import { memoize } from '../world/memoize.ts';
 import { findOlderCopy } from '../world/older-copies.ts';
 import { gatesOfOperations, type Operation } from '../world/operation.ts';
+import { hasConfirmedTablets } from '../world/other-replicas.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { describeOutageOfRestart } from './outage.ts';
 import { nodeProblem, runStepsDecisionOrNull } from './rule.ts';
@@ -98,6 +101,24 @@ export function acceptLossOfBackendDisks(v: ClusterView): PlannerDecision | null
   return runStepsDecisionOrNull('give up lost disks', [
     nodeStep(node, 'forget', `${emptiedStorageFolders(node).join(' and ')} is empty, and ${why}`, operations),
   ]);
+}
+
+/** Waits until the leader knows which replicas the BE lacks. Until then, it shows all of them as healthy. */
+export const awaitSecondTabletReport = (v: ClusterView, node: BeNode): PlannerDecision => ({
+  kind: 'wait',
+  reason: `${node.key} has reported its tablets twice`,
+  hosts: [],
+  service: null,
+  limit_seconds: v.desired.timeouts.be_ready,
+});
+
+/** Holds the deploy after a BE has started without its data, so that no safety check counts replicas that are gone. */
+export function awaitReportsOfEmptiedBackends(v: ClusterView): PlannerDecision | null {
+  const emptied = v.backends.filter(
+    node => (node.host.disks_lost === true || v.memory.emptied_before?.has(node.key)) && !holdsNoTablets(node),
+  );
+  const early = emptied.find(node => isNodeUp(node, v.memory) && !hasConfirmedTablets(node));
+  return early === undefined ? null : awaitSecondTabletReport(v, early);
 }
 
 /**

@@ -28,6 +28,7 @@ import type { Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
 import { undeclaredStorageFolders } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
+import { awaitSecondTabletReport } from './lost-disks.ts';
 import { refusalsOfRun } from './refusals.ts';
 import { nodeProblem, planProblem, refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { awaitNodes } from './start-nodes.ts';
@@ -237,8 +238,8 @@ function expectedBytes(v: ClusterView, node: BeNode): number {
 export function awaitCopiedTablets(v: ClusterView): PlannerDecision | null {
   const [node] = chosenNodes(v);
   if (node === undefined || isFrontend(node)) return null;
+  if (!hasConfirmedTablets(node)) return awaitSecondTabletReport(v, node);
   const wait = { kind: 'wait', hosts: [], service: null, limit_seconds: v.desired.timeouts.be_ready } as const;
-  if (!hasConfirmedTablets(node)) return { ...wait, reason: `${node.key} has reported its tablets twice` };
   const left = v.rows?.unhealthy_tablets ?? null;
   const isAnyDown = allBackends(v).some(one => one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.memory));
   if (left === 0 || isAnyDown) return null;

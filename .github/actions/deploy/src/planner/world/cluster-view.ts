@@ -42,6 +42,8 @@ export interface RunProgress {
   readonly unhealthy_before: number | null;
   /** Ids of the BEs that were dead or blacklisted before this run's first step. */
   readonly dead_before?: ReadonlySet<string>;
+  /** The BEs that had an emptied storage folder before this run's first step, by `address/service`. */
+  readonly emptied_before?: ReadonlySet<string>;
   /** The FEs' newest metadata images at the moments when this run asked for a new one; absent if it has not asked. */
   readonly images?: Readonly<Partial<Record<MetadataCheckpointPhase, Images>>>;
   /**
@@ -76,17 +78,21 @@ export function initialRunProgress(world: World): MutableRunProgress {
   const listed = blacklistedIds(world);
   const dead =
     rows?.backends.filter(({ id, alive, computes }) => (!alive || listed.has(id)) && computes !== true) ?? [];
+  const emptied_before = new Set(backendsWithEmptiedFolder(world));
   return {
     started: {},
     // If a BE has lost a disk, tolerate no unhealthy tablets: no other BE may restart until its replicas are rebuilt.
-    unhealthy_before: lacksDisk(world) ? 0 : (rows?.unhealthy_tablets ?? null),
+    unhealthy_before: emptied_before.size > 0 ? 0 : (rows?.unhealthy_tablets ?? null),
     dead_before: new Set(dead.map(({ id }) => id)),
+    emptied_before,
   };
 }
 
-const lacksDisk = ({ hosts }: World): boolean =>
-  Object.values(hosts).some(
-    machine => machine.known && Object.values(machine.value.be).some(data => data?.lost !== undefined),
+const backendsWithEmptiedFolder = ({ hosts }: World): string[] =>
+  [...reachedMachines(hosts)].flatMap(([address, { be }]) =>
+    Object.entries(be).flatMap(([name, data]) =>
+      data?.lost === undefined ? [] : nodeKey(address, name as ServiceName),
+    ),
   );
 
 /** When a metadata image is written: `before` any node changes its release, or `after` all FEs are downgraded. */
