@@ -1,4 +1,4 @@
-/** The health checks that are about no single kind of node: clocks, conf files and tablets. */
+/** The health checks that are about no single kind of node: clocks, mounts, conf files and tablets. */
 import { abbreviateList, plural } from '../diagnostics/message-text.ts';
 import { failure, type HealthCheck, judgeReading, type NodeFacts, warning } from './health-check.ts';
 
@@ -20,6 +20,16 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
     const says = `The clock of ${address} is ${(clockOffset.ms / 1000).toFixed(1)} s away from that of ${clockOffset.from}.`;
     return hasFrontend ? failure(says) : warning(says);
   },
+};
+
+const OLDER_COPY: HealthCheck<'machine'> = {
+  name: 'older-copy',
+  subject: 'machine',
+  expected: 'the data folders with which its nodes have started',
+  warns: 'when a node runs, and its machine shows an older copy in the place of its data',
+  why: 'The node would not start again.',
+  wayOut: 'Mount the disk that is missing there.',
+  judge: ({ olderCopies = [] }) => (olderCopies.length === 0 ? null : warning(olderCopies.join(' '))),
 };
 
 const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
@@ -72,6 +82,7 @@ const REPLICAS_DIFFER: HealthCheck<'cluster'> = {
 
 export const CLUSTER_CHECKS: readonly HealthCheck[] = [
   WRONG_CLOCK,
+  OLDER_COPY,
   UNREADABLE_TABLETS,
   REPLICAS_DIFFER,
   unknownSetting('fe'),

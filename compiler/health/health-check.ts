@@ -48,6 +48,8 @@ export interface MachineFacts {
   readonly hasFrontend: boolean;
   /** By how much its clock is ahead of the clock of the FE machine `from`; undefined if the clocks agree. */
   readonly clockOffset: { readonly ms: number; readonly from: string } | undefined;
+  /** A sentence for each running node whose data folder on the machine is older than the one that it runs with. */
+  readonly olderCopies?: readonly string[];
 }
 
 export interface ClusterFacts {

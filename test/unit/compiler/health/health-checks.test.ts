@@ -91,6 +91,12 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
   ['machine', 'with the clock of the FEs', { hasFrontend: true }, ''],
   ['machine', 'without an FE and with a wrong clock', { hasFrontend: false, ...sixSecondsAhead }, 'warn wrong-clock'],
   ['machine', 'with an FE and a wrong clock', { hasFrontend: true, ...sixSecondsAhead }, 'fail wrong-clock'],
+  [
+    'machine',
+    'that shows an older copy of the data of a running node',
+    { olderCopies: ['/data1 is older.'] },
+    'warn older-copy',
+  ],
   ['cluster', 'whose tablets can all be read', { unreadableTablets: read([]), inconsistentTablets: 0 }, ''],
   [
     'cluster',

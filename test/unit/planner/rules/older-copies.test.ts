@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { DoubtfulFolder } from '#deploy/planner/world/node-data.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -48,6 +49,13 @@ describe.each([
     const { waves, waiting } = makePlan(three, doubting({ by: 'write', seconds: heard - 61 }), everything);
     expect(waves).toEqual([]);
     expect(waiting).toMatchObject([{ code: 'E_OLDER_COPY', hint: expect.stringContaining(`echo ${heard} `) }]);
+  });
+
+  it('is a warning while the node still runs with the right folder', () => {
+    const running = doubting({ by: 'stamp', seconds: 100 }, deployed(three));
+    expect(verifyCluster(three, null, running, new Set())).toMatchObject([
+      { kind: 'older-copy', severity: 'warning', node: HOST, found: expect.stringContaining(service) },
+    ]);
   });
 
   it('is not what the node wrote to until its last heartbeat', () => {

@@ -321,6 +321,9 @@ const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
     );
 };
 
+const stateFoldersOf = ({ service }: ClusterNode): string[] =>
+  service.folders.flatMap(({ use, host }) => (use === 'state' || use === 'state-copy' ? host : []));
+
 const otherClusterId: Refusal = v => {
   const id = v.rows?.frontends[0]?.cluster_id;
   if (id === undefined) return [];
@@ -334,7 +337,7 @@ const otherClusterId: Refusal = v => {
         'E_FOREIGN_CLUSTER_ID',
         node.host.address,
         `${node.service.name} on ${node.host.address} has data of cluster id ${clusterIdOf(node)}, but this cluster has id ${id}.`,
-        'Nothing was changed. To let this machine join this cluster, move that data to a safe place by hand.',
+        `Nothing was changed. To let it join this cluster, move that data to a safe place by hand, and its files \`member\` below ${stateFoldersOf(node).join(' and ')} too.`,
       ),
     );
 };

@@ -2,7 +2,7 @@ import type { HealthCheck, HealthLevel } from '#compiler/health/health-check.ts'
 import { type JudgedCheck, judgeHealth } from '#compiler/health/health-checks.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
-import { clusterFactsOf, frontendFactsOf, machineFactsOf, nodeFactsOf } from './health-facts.ts';
+import { clusterFactsOf, frontendFactsOf, machineFactsOf, nodeFactsOf, olderCopiesOn } from './health-facts.ts';
 
 /** The result of one health check for one node, one machine or the cluster. */
 export interface HealthFinding {
@@ -23,7 +23,9 @@ export function healthFindingsOf(v: ClusterView): HealthFinding[] {
   return [
     ...v.frontends.flatMap(node => at(node.key, judgeHealth('fe', frontendFactsOf(v, node)))),
     ...v.backends.flatMap(node => at(node.key, judgeHealth('be', nodeFactsOf(v, node)))),
-    ...v.desired.hosts.flatMap(host => at(host.address, judgeHealth('machine', machineFactsOf(v, host)))),
+    ...v.desired.hosts.flatMap(host =>
+      at(host.address, judgeHealth('machine', { ...machineFactsOf(v, host), olderCopies: olderCopiesOn(v, host) })),
+    ),
     ...at(null, judgeHealth('cluster', clusterFactsOf(v))),
   ].filter(({ check, level }) => level === 'fail' || !accepted.includes(check.name));
 }

@@ -7,6 +7,7 @@ import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
 import { knownValue, unknownWithReason } from '../known-or-unknown.ts';
 import { leaderRow } from '../member-rows.ts';
 import type { ObservedMachine } from '../observed-machine.ts';
+import { findOlderCopy } from '../older-copies.ts';
 import { servicePlacementsOf } from '../placement.ts';
 import type { FrontendRow } from '../status-rows.ts';
 import { errorAnswerOf, isAtConnectionLimit, type MachinesByAddress } from '../world.ts';
@@ -75,6 +76,12 @@ export const machineFactsOf = (fleet: Fleet, { address, fe }: CompiledHost): Mac
   hasFrontend: fe !== null,
   clockOffset: clockOffsetFromFrontends(address, fleet) ?? undefined,
 });
+
+/** Leaves out nodes that are down: they are reported as down, and their diagnosis names the older copy. */
+export const olderCopiesOn = (v: ClusterView, host: CompiledHost): string[] =>
+  [...v.frontends, ...v.backends].flatMap(node =>
+    node.host === host && node.answers === true ? (findOlderCopy(node)?.says ?? []) : [],
+  );
 
 type ClockOffset = NonNullable<MachineFacts['clockOffset']>;
 
