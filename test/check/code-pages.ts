@@ -21,21 +21,26 @@ const sorted = ({ codes }: CodeGroup) => Object.entries(codes).toSorted(([one], 
 
 function groupPage(group: CodeGroup): string {
   const rows = sorted(group).map(([name, entry]) => [code(name), cell(entry.means), cell(entry.do)]);
-  return generatedPage('src/codes.yml', group.title, [
-    `${group.about} Other codes are in the [list of all codes](codes.md).`,
-    table(['code', 'means', 'do this'], rows),
-  ]);
+  return generatedPage('src/codes.yml', group.title, [group.about, table(['code', 'means', 'do this'], rows)]);
+}
+
+/** Returns what leads a reader to this group: the prefixes that only it has, and each of its other codes. */
+function signposts(group: CodeGroup, groups: readonly CodeGroup[]): string {
+  const elsewhere = groups.filter(other => other !== group).flatMap(({ codes }) => Object.keys(codes));
+  const signs = sorted(group).map(([name]) => {
+    const prefix = name.slice(0, 2);
+    return elsewhere.some(other => other.startsWith(prefix)) ? name : `All codes that begin with ${code(prefix)}.`;
+  });
+  return [...new Set(signs)].join(' ');
 }
 
 function indexPage(groups: ReadonlyMap<string, CodeGroup>): string {
   const lists = [...groups].flatMap(([page, group]) => [
     `## [${group.title}](${page})`,
-    sorted(group)
-      .map(([name]) => code(name))
-      .join(' '),
+    signposts(group, [...groups.values()]),
   ]);
   return generatedPage('src/codes.yml', 'Error codes', [
-    'Search this page for your code, and follow the heading above it to its meaning and what to do. Read the message itself first: it names your machine and the exact fix.',
+    'Read the message first: it names your machine and the exact fix. For more, search this page for its code, and follow the heading above it.',
     'A code never changes, so scripts may rely on it. `E_` is an error, `W_` a warning, `N_` a notice, and `D_` a cause that `diagnose` has found.',
     ...lists,
   ]);

@@ -3,8 +3,8 @@ import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 
 const alertOf = ({ alert }: HealthCheck): string | undefined => alert?.({ of: () => '', setting: () => 0 }).name;
 
-function entry(check: HealthCheck): string {
-  const { name, warns, fails, why, wayOut, costsFrontend } = check;
+function description(check: HealthCheck): string {
+  const { name, warns, fails, why, costsFrontend } = check;
   const alert = alertOf(check);
   const costs = {
     vote: 'does not count for the majority',
@@ -16,15 +16,17 @@ function entry(check: HealthCheck): string {
     costsFrontend && `An FE that fails ${costs[costsFrontend]}.`,
     alert && `Alert: \`${alert}\`.`,
   ];
-  return `### ${name}\n\n${sentences.filter(Boolean).join(' ')}\n\n${wayOut}`;
+  return `### ${name}\n\n${sentences.filter(Boolean).join(' ')}`;
 }
 
 /** Returns the manual's entry for each health check. */
 export const healthChecksText = (): string =>
   [
     '## Checks of all commands',
-    ...HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).map(entry),
+    ...HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).map(
+      check => `${description(check)}\n\n${check.wayOut}`,
+    ),
     '## Checks that only Prometheus has',
-    'They need the history of a metric. Commands report a node that is down at once.',
-    ...HEALTH_CHECKS.filter(({ judge }) => judge === undefined).map(entry),
+    'They need the history of a metric, and each alert says what to do. Commands report a node that is down at once.',
+    ...HEALTH_CHECKS.filter(({ judge }) => judge === undefined).map(description),
   ].join('\n\n');

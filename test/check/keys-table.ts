@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import {
-  describeKeyChangeImpact,
+  type KeyChangeImpactKind,
   parseKeyChangeImpact,
   resolveSchemaRef,
   type SchemaNode,
@@ -19,15 +19,39 @@ interface Row {
 
 const shown = (value: unknown): string => code(stringify(value, { collectionStyle: 'flow', lineWidth: 0 }));
 
-function defaultOrExample({ default: standard, 'x-default': inWords, examples = [] }: SchemaNode): string {
+/** A mapping needs no example, because the rows of its keys have theirs. */
+function defaultOrExample({ default: standard, 'x-default': inWords, examples = [], properties }: SchemaNode): string {
   if (standard !== undefined) return shown(standard);
-  const example = examples[0] === undefined ? [] : [`e.g. ${shown(examples[0])}`];
+  const example = examples[0] === undefined || properties !== undefined ? [] : [`e.g. ${shown(examples[0])}`];
   return [...(inWords === undefined ? [] : [cell(inWords).replaceAll('<', '&lt;')]), ...example].join('; ');
 }
 
+/** Shorter than an editor's hover text, because `LAST_COLUMN` says once what holds for all rows. */
+const EFFECTS: Readonly<Record<KeyChangeImpactKind, string>> = {
+  none: '',
+  live: 'is applied by SQL',
+  refresh: 'replaces files',
+  restart: 'restarts',
+  rolling: 'rolls through',
+  tools: 'restarts the monitoring',
+  proxy: 'restarts the proxies',
+  membership: 'adds or removes nodes',
+  immutable: 'is refused',
+};
+
+const SERVICES = { FE: 'FEs', BE: 'BEs', 'BE and FE': 'all nodes' } as const;
+
+const LAST_COLUMN =
+  'The last column says what a later change does. If it is empty, the change touches no machine. Only what it names restarts, and in [safe order](deploy.md#order-of-work). "Neighbours" are the nodes of that machine whose share of the memory changes.';
+
 /** The head of the column begins the sentence. */
-const later = ({ 'x-edit': written }: SchemaNode): string =>
-  written === undefined ? '' : cell(describeKeyChangeImpact(parseKeyChangeImpact(written)));
+function later({ 'x-edit': written }: SchemaNode): string {
+  if (written === undefined) return 'see below';
+  const { class: kind, services, shares, note } = parseKeyChangeImpact(written);
+  const effect = services === null ? EFFECTS[kind] : `${EFFECTS[kind]} ${SERVICES[services]}`;
+  const neighbours = services === null ? ', and restarts neighbours' : ' and neighbours';
+  return cell([shares ? `${effect}${neighbours}` : effect, note].filter(Boolean).join('. '));
+}
 
 /** All places where a key may stand, nested ones as `ssh.user`; a host's long form after `hosts`. */
 function rows(owner: SchemaNode, prefix: string): Row[] {
@@ -81,9 +105,11 @@ interface KeyPage {
 
 const CLUSTER: Chapter = { heading: 'Cluster' };
 
+const FIRST_PAGE = 'keys.md';
+
 const PAGES: readonly KeyPage[] = [
   {
-    name: 'keys.md',
+    name: FIRST_PAGE,
     title: 'Keys of the whole cluster',
     chapters: [CLUSTER, { heading: 'Images', keys: /^images\b/ }, { heading: 'Timeouts', keys: /^timeouts\b/ }],
   },
@@ -140,7 +166,7 @@ const rowsOf = (chapter: Chapter): Row[] => all.filter(({ key }) => !isRepeated(
 
 function chapterBlocks(chapter: Chapter): string[] {
   const cells = rowsOf(chapter).map(({ key, value, meaning, later }) => [
-    code(key),
+    code(key.replace('hosts[].', '')),
     value,
     isOnlyOfHost(key) ? `${meaning} Not in \`defaults\`.` : meaning,
     later,
@@ -152,9 +178,9 @@ function chapterBlocks(chapter: Chapter): string[] {
   ];
 }
 
-/** Lists what the other pages have, so that a search for any key on this page finds its way. */
-function otherPages(page: KeyPage): string {
-  const lines = PAGES.filter(other => other !== page).map(({ name, title, chapters }) => {
+/** Lists what the other pages have, so that a search for any key on the first page finds its way. */
+function otherPages(): string {
+  const lines = PAGES.filter(({ name }) => name !== FIRST_PAGE).map(({ name, title, chapters }) => {
     const names = chapters
       .flatMap(rowsOf)
       .map(({ key }) => key.replace(/^(hosts\[\]|defaults)\./, '').split('.')[0] ?? '');
@@ -163,15 +189,24 @@ function otherPages(page: KeyPage): string {
   return lines.join('\n');
 }
 
-function keyPage(page: KeyPage): string {
+function introduction(page: KeyPage): string[] {
+  if (page.name === FIRST_PAGE) {
+    return [
+      'These are keys of [`cluster.yaml`](cluster-yaml.md). Other pages have the rest:',
+      otherPages(),
+      LAST_COLUMN,
+    ];
+  }
   const hasHostKeys = page.chapters.flatMap(rowsOf).some(({ key }) => key.startsWith('hosts[].'));
-  const forHosts = ' A key below `hosts[]` may also stand in `defaults`, unless its row says otherwise.';
-  return generatedPage('compiler/schema/keys.json', page.title, [
-    `These are keys of [\`cluster.yaml\`](cluster-yaml.md).${hasHostKeys ? forHosts : ''} Other pages have the rest:`,
-    otherPages(page),
+  const place = hasHostKeys ? 'Write these keys at an entry of `hosts`, or in `defaults`. ' : '';
+  return [`${place}[All keys](${FIRST_PAGE}) explains the last column.`];
+}
+
+const keyPage = (page: KeyPage): string =>
+  generatedPage('compiler/schema/keys.json', page.title, [
+    ...introduction(page),
     ...page.chapters.flatMap(chapterBlocks),
   ]);
-}
 
 /** Returns the pages that describe every key once, by their names. */
 export const keyPages = (): ReadonlyMap<string, string> => new Map(PAGES.map(page => [page.name, keyPage(page)]));

@@ -1,4 +1,5 @@
 import { VERB_DESCRIPTIONS, VERB_NAMES } from '#deploy/base/verbs.ts';
+import { COMMANDS } from '#deploy/cli/command-list.ts';
 import { code, table } from './markdown-table.ts';
 
 /** `verify` does the work of `status` there, and drift has a workflow of its own. */
@@ -8,14 +9,19 @@ export const CHOICES: readonly string[] = [...IN_WORKFLOWS, 'destroy'];
 
 const linkTo = (text: string, page: string | undefined): string => (page === undefined ? text : `[${text}](${page})`);
 
-export const verbsTable = (): string =>
-  table(
-    ['verb', 'use it to'],
-    [
-      ...IN_WORKFLOWS.map(verb => [code(verb), linkTo(VERB_DESCRIPTIONS[verb].does, VERB_DESCRIPTIONS[verb].page)]),
-      [code('destroy'), 'print the commands that delete a cluster; only you can run them'],
-    ],
-  );
+const isCommand = (verb: string): boolean =>
+  COMMANDS.some(({ name, npmScript }) => name === verb && npmScript !== undefined);
+
+/** Returns the verbs. Those that are also commands have their rows on the page of the commands. */
+export function verbsTable(): string {
+  const rows = IN_WORKFLOWS.filter(verb => !isCommand(verb)).map(verb => [
+    linkTo(code(verb), VERB_DESCRIPTIONS[verb].page),
+    VERB_DESCRIPTIONS[verb].does,
+  ]);
+  const destroy = [code('destroy'), 'print the commands that delete a cluster; only you can run them'];
+  const commands = IN_WORKFLOWS.filter(isCommand).map(code).join(', ');
+  return `${table(['verb', 'use it to'], [...rows, destroy])}\n\nThese [commands](commands.md) are verbs too: ${commands}.`;
+}
 
 /** Returns repair.yml with every verb to choose from. */
 export const withChoices = (workflow: string): string =>

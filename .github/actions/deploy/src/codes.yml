@@ -11,19 +11,19 @@ plan:
       do: "Put the old address back. If only SSH uses the new one, write it into `ssh.ssh_host`."
     E_ADDRESS_MOVED:
       means: "StarRocks cannot learn the new address of a machine, or nobody knows which BE it was. Registered anew, a BE would lose its tablets."
-      do: "Follow the hint: give StarRocks a host name of that machine, or give the machine its old address. See [addresses](machines.md#change-the-address-of-a-machine)."
+      do: "Give StarRocks a host name of that machine, or give the machine its old address."
     E_ADOPT:
       means: "`adopt` cannot take a node over: it differs from `cluster.yaml`, has another container name, or does not answer."
       do: "Change `cluster.yaml` to match the machine, or rename the container, and adopt again."
     E_BE_PORT_MOVED:
       means: "A BE would get another `heartbeat_service_port`, which is part of its identity."
-      do: "Put the old port back. Or remove the BE, deploy until it is gone, and add it with the new port."
+      do: "Put the old port back, or [replace the BE](keys-hosts.md#ports)."
     E_COMPUTE_NODES:
       means: "The cluster has a compute node that `cluster.yaml` does not name."
       do: "Write `cn: true` at its host."
     E_CANNOT_START:
       means: "A node runs, but could not start again, so it is not restarted."
-      do: "End the trouble that the message names, and run this again."
+      do: "Fix what the message names."
     E_DATA_MISSING:
       means: "A node is to start, restart or reboot, but one of its data folders has become empty."
       do: "Mount the disk. If the data is lost or moved, deploy."
@@ -32,7 +32,7 @@ plan:
       do: "Remove it from `cluster.yaml` first."
     E_DISK_LOST:
       means: "A BE has lost some of its disks. Other BEs may lack its tablets, or it still runs and cannot be spared."
-      do: "Mount the disk, or see [lost disks](disks.md#a-be-has-lost-a-disk)."
+      do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
     E_FE_PORT_MOVED:
       means: "An FE would get another port, but the ports are part of its identity."
       do: "Put the old port back. Other ports need a new cluster."
@@ -43,7 +43,7 @@ plan:
       means: "No leader answers, and founding a cluster is unsafe: a machine cannot be reached, or has old data."
       do: "Make every machine reachable, mount the disks, and deploy to all hosts."
     E_GATE:
-      means: "The cluster cannot spare a node now, so its restart, removal or new role has to wait. Other nodes are down, or the cluster changed during the run."
+      means: "The cluster cannot spare a node now: others are down, or it changed during the run."
       do: "Fix the nodes that the message names, and deploy again."
     E_LEADER:
       means: "The leader would have to be dropped, which StarRocks cannot do."
@@ -55,11 +55,11 @@ plan:
       means: "Too few followers still have their metadata to elect a leader."
       do: "Mount their disks, and start those that have it. If no FE has it, see [lost metadata](restore.md#lost-metadata)."
     E_OLDER_COPY:
-      means: "A data folder holds an older copy than its node last ran with, as below the mount point of a missing disk."
-      do: "Mount the disk, or see [older copies](disks.md#an-older-copy-of-the-data)."
+      means: "A data folder holds an older copy than its node last ran with."
+      do: "Mount the disk, or see [older copies](disks.md#older-copies)."
     E_ONLY_REPLICA:
       means: "`rejoin` would move tablets aside that no other BE is known to have."
-      do: "Start the other BEs. See [rejoin](repair.md#let-a-broken-node-join-anew)."
+      do: "Start the other BEs."
     E_OTHER_STORAGE:
       means: "`cluster.yaml` names another bucket, or changes between a bucket and BEs."
       do: "Put the old `shared_data` back, or found a new cluster."
@@ -77,13 +77,13 @@ plan:
       do: "Start the other followers first."
     E_REBOOT_RIGHTS:
       means: "The SSH user may not reboot the machine."
-      do: "Log in as root, or set `ssh: { sudo: true }`."
+      do: "Log in as root, or set `ssh.sudo`."
     E_REJOIN:
       means: "`rejoin` is not for this node: it may still work, could not start, or lacks its container or row."
-      do: "Follow the hint. See [rejoin](repair.md#let-a-broken-node-join-anew)."
+      do: "See [rejoin](repair.md#let-a-broken-node-join-anew)."
     E_RENAMED:
-      means: "Somebody has registered a node under another name than its address in `cluster.yaml`."
-      do: "Give it its address back, with the statement that the hint shows."
+      means: "A node is registered under another name than its address."
+      do: "Run the statement that the hint shows."
     E_REPLICAS:
       means: "Without this BE, fewer BEs would be alive than a tablet has replicas."
       do: "Start more BEs first."
@@ -92,13 +92,13 @@ plan:
       do: "Stop its process, and run `drop` again."
     E_STORAGE_LOST:
       means: "The storage of a BE had data, and is empty now."
-      do: "Mount the disk, or see [lost disks](disks.md#a-be-has-lost-a-disk)."
+      do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
     E_TABLETS:
       means: "`drop` was asked for a BE that still holds tablets."
       do: "Deploy: that drains the BE, and then drops it."
     E_TABLE_REPLICAS:
       means: "A BE cannot leave, because a table has more replicas than BEs would stay."
-      do: "Lower the replicas with the statements that the run prints, and deploy again."
+      do: "Lower the replicas with the statements that the run prints."
     E_UNDECLARED:
       means: "A machine has a container of the cluster that neither `cluster.yaml` nor its history in git names."
       do: "Add it to `cluster.yaml`, or remove the container by hand."
@@ -119,7 +119,7 @@ plan:
       do: "Deploy to all of them."
     E_VERSION_PATH:
       means: "StarRocks cannot go directly from the running release to this one."
-      do: "Write the release that the hint names. See [upgrades](upgrade.md)."
+      do: "Write the release that the hint names."
 
 machines:
   title: Codes of machines
@@ -136,10 +136,10 @@ machines:
       do: "Start an NTP client, and set the clock."
     E_COMMAND:
       means: "The command of `reboot --before` has failed, so the machine did not reboot."
-      do: "Read its last lines, fix the cause, and run `reboot` again."
+      do: "Fix the cause, and run `reboot` again."
     E_DATA_MOVED:
-      means: "Data cannot move to its new folder, or a disk would be removed while it holds tablets. The node keeps its old folder."
-      do: "[Fix the reason](disks.md#when-a-deploy-refuses-to-move-data), or put the old folder back into `cluster.yaml`."
+      means: "Data cannot move to its new folder, or a disk with tablets would be removed."
+      do: "[Fix the reason](disks.md#when-a-deploy-refuses-to-move-data), or name the old folder again."
     E_DISK_FULL:
       means: "A disk is full, or an FE would not have enough room for its metadata."
       do: "Free some space, and deploy again."
@@ -148,7 +148,7 @@ machines:
       do: "Free some space, for example by deleting old `meta.copy-…` folders."
     E_DOCKER:
       means: "Docker or Compose is missing, too old, or of a kind that cannot run the cluster."
-      do: "Follow the hint. See [the requirements](prepare-machines.md#requirements)."
+      do: "See [the requirements](prepare-machines.md#requirements)."
     E_DOCKER_DOWN:
       means: "Docker does not run."
       do: "Run `systemctl start docker` there."
@@ -157,7 +157,7 @@ machines:
       do: "Run `npm run doctor -- --fix`."
     E_DOCKER_PERMISSION:
       means: "The SSH user may not use Docker."
-      do: "Log in as root, or set `ssh: { sudo: true }`."
+      do: "Log in as root, or set `ssh.sudo`."
     E_FE_PORT_TAKEN:
       means: "A new machine uses a port of the FEs for something else, and all FEs must have the same ports."
       do: "Stop that program, or write `fe: none` at that host."
@@ -190,7 +190,7 @@ machines:
       do: "Mount it."
     E_NOT_ROOT:
       means: "The SSH user is not root. The group docker is not enough, because containers write as root."
-      do: "Log in as root, or set `ssh: { sudo: true }`."
+      do: "Log in as root, or set `ssh.sudo`."
     E_NO_AVX2:
       means: "The processor has no AVX2, which a BE needs."
       do: "Give the virtual machine the processor type \"host\", or move the BE."
@@ -199,16 +199,16 @@ machines:
       do: "Choose the ports yourself."
     E_OBSERVE:
       means: "The machine did not answer as a usual Linux does."
-      do: "Log in as the same user. Check that the shell starts, and that coreutils, awk and util-linux are installed."
+      do: "Check that the SSH user's shell starts, and [the requirements](prepare-machines.md)."
     E_OPERATION:
       means: "An operation on a machine has failed."
-      do: "Fix the error that the message quotes, and deploy again."
+      do: "Fix the error that the message quotes."
     E_OTHER_CLUSTER:
       means: "The machine belongs to another cluster of this program."
       do: "Correct the address, or put the old name of the cluster back."
     E_PERMISSION:
       means: "The SSH user may not read or write a folder."
-      do: "Log in as root, or set `ssh: { sudo: true }`."
+      do: "Log in as root, or set `ssh.sudo`."
     E_PORT_TAKEN:
       means: "Another program holds a port that a service needs."
       do: "Stop that program, or [choose another port](cluster-yaml.md#ports)."
@@ -276,7 +276,7 @@ connections:
       do: "Change the shell with `chsh`, or use another user."
     E_NEW_PASSWORD:
       means: "The new password is empty, has several lines, or begins or ends with a blank."
-      do: "Give it alone, on one line. See [passwords](passwords.md#change-the-password)."
+      do: "Give it alone, on one line."
     E_NO_FE:
       means: "No FE can be reached to run a statement."
       do: "Start an FE first."
@@ -291,7 +291,7 @@ connections:
       do: "Log in as root, or as a user with `cluster_admin` and `OPERATE ON SYSTEM`. Check that an FE leads."
     E_PASSWORD_MISSING:
       means: "StarRocks needs a password, and `cluster.yaml` or the environment has none."
-      do: "Set `starrocks.password` and `STARROCKS_PASSWORD`. See [passwords](passwords.md)."
+      do: "Set `starrocks.password` and `STARROCKS_PASSWORD`."
     E_PASSWORD_WRONG:
       means: "StarRocks has another password than this run."
       do: "Put the present one into the variable, and into the secret on GitHub."
@@ -315,13 +315,13 @@ connections:
       do: "Check the user and `STARROCKS_PASSWORD`."
     E_SQL_NOT_DONE:
       means: "StarRocks accepted a statement, but does not show its effect."
-      do: "Check whether two clusters answer at these addresses, or an FE lags. Then run again."
+      do: "Check whether two clusters answer at these addresses, or an FE lags."
     E_SQL_PRIVILEGE:
       means: "The StarRocks user lacks a right."
       do: "Run the statement of the hint as root."
     E_SQL_REFUSED:
       means: "StarRocks refused a statement or the connection."
-      do: "Fix the error that the message quotes, and run again."
+      do: "Fix the error that the message quotes."
     E_SQL_SCRIPT:
       means: "A script for `sql` has an unclosed quote, or is neither UTF-8 nor UTF-16. Nothing was sent."
       do: "Correct the script."
@@ -342,13 +342,13 @@ connections:
       do: "Check what the login shell of the SSH user prints."
     E_SSH_TIMEOUT:
       means: "A machine stopped answering."
-      do: "Check whether it is overloaded, or its disk or Docker hangs. Then deploy again."
+      do: "Check whether it is overloaded, or its disk or Docker hangs."
     E_SUDO:
       means: "sudo asks the SSH user for a password."
       do: "Allow `NOPASSWD` in `/etc/sudoers.d`, or log in as root without `sudo: true`."
     E_UNREACHABLE:
       means: "A machine cannot be reached. An FE there cannot leave the cluster until it has stopped."
-      do: "Check the machine and its SSH server, or stop that FE by hand. If it stays away, write `maintenance: true`."
+      do: "Check it and its SSH server, or stop that FE by hand. If it stays away, write `maintenance: true`."
 
 runs:
   title: Codes of runs and backups
@@ -359,7 +359,7 @@ runs:
       do: "Pass the output `approval` of the plan job, as the workflows do."
     E_BACKUP:
       means: "A backup cannot be made or lacks something, or `backup` in `cluster.yaml` is missing or wrong."
-      do: "Fix what the message names, and run it again. See [backups](backup.md)."
+      do: "See [backups](backup.md)."
     E_CANCELLED:
       means: "The run was cancelled."
       do: "Run it again. It finishes any step that was interrupted."
@@ -374,7 +374,7 @@ runs:
       do: "Wait for that run, or cancel it. `npm run repair -- unlock` shows the holder."
     E_METADATA:
       means: "The image of the FEs' metadata could not be saved in a backup, or read from one."
-      do: "Fix the reason in the message, and run it again. See [lost metadata](restore.md#lost-metadata)."
+      do: "Fix the reason in the message."
     E_NOT_APPROVED:
       means: "The plan has changed since the approval, perhaps in the middle of the run."
       do: "Run it again, and approve the new plan."
@@ -386,10 +386,10 @@ runs:
       do: "Run it again."
     E_NOT_READY:
       means: "A node did not come back in time, crashes at each start, or tablets were not repaired in time."
-      do: "Run `npm run repair -- diagnose`, fix the cause, and deploy again. If [tablets lag](be-restarts.md#unhealthy-tablets-and-lagging-replicas), pause the loads into their tables."
+      do: "Run `npm run repair -- diagnose`. If [tablets lag](be-restarts.md), pause the loads into their tables."
     E_NO_EFFECT:
       means: "The run repeated a step several times without a lasting effect."
-      do: "Read the logs, and check whether somebody else is changing the cluster. Then deploy again."
+      do: "Read the logs, and check whether somebody else is changing the cluster."
     E_NO_MAJORITY:
       means: "Too few FE machines can be reached. A run must lock a majority of them."
       do: "Start more of them, or find out why they do not answer."
@@ -404,7 +404,7 @@ runs:
       do: "Deploy again."
     E_RESTORE:
       means: "The backup was not found, two are possible, a name is taken, or something did not come back."
-      do: "Follow the hint. `npm run restore` shows the backups. See [restore](restore.md)."
+      do: "See [restore](restore.md)."
     E_ROWS_LOST:
       means: "A backup is damaged, a restore lacks rows, or `--check-writes` misses an acknowledged row."
       do: "For a backup: make a new one, restore an older one with `--from`, and look for lifecycle rules of the bucket. For lost writes: keep the logs, and check your own tables."
@@ -415,22 +415,22 @@ runs:
       means: "A running node did not take a setting."
       do: "Deploy again, which restarts that node."
     E_SETTING_DRIFT:
-      means: "A running node has another value than its line in `cluster.yaml`, and the run cannot set it back without a restart."
+      means: "A running value differs from `cluster.yaml`, and only a restart sets it back."
       do: "Run `npm run repair -- restart`, or write the running value into `cluster.yaml`."
     E_SETTING_HARMS:
-      means: "The node that got a live setting first stopped answering, missed heartbeats or restarted. The run took the value back, and changed no conf file."
+      means: "The first node with a live setting stopped answering, missed heartbeats or restarted, so the run took the value back."
       do: "Take the change out of `cluster.yaml`. If the node's log shows another cause, deploy again."
     E_SETTING_VALUE:
       means: "A node refuses the value of a setting, and would not start with it. It keeps the old one."
       do: "Write another value into `cluster.yaml`."
     E_STORAGE:
       means: "A bucket cannot be written or read, or lacks an object."
-      do: "Follow the hint: it names the endpoint, region, keys or rights. For a lost object, look for lifecycle rules."
+      do: "Fix the endpoint, region, keys or rights. For a lost object, look for lifecycle rules."
     E_VARIABLE:
       means: "StarRocks lacks a variable of `variables`, refuses its value, or shows it in another form. All variables keep their old values."
       do: "Correct the line as the message says."
     E_VERIFY:
-      means: "After the run, something is not as declared. The message says what was expected and what was found."
+      means: "After the run, something is not as declared."
       do: "Run `npm run repair -- diagnose`."
 
 repository:
@@ -442,7 +442,7 @@ repository:
       do: "Check out the whole history (`fetch-depth: 0`), and give the full id of the commit."
     E_CLUSTER_FILE:
       means: "`init`, `migrate` or `update` found errors in `cluster.yaml`."
-      do: "Fix the errors that it prints, and run it again. After `update`, run `npm run compile`."
+      do: "Fix them, and run it again. After `update`, run `npm run compile`."
     E_CLUSTER_FOLDER:
       means: "A folder in `clusters/` has an invalid name."
       do: "Use at most 40 lower-case letters, digits and hyphens. Begin with a letter, and do not end with `approval`."
@@ -451,7 +451,7 @@ repository:
       do: "Delete the wrong file, or rename the cluster that is not deployed yet."
     E_FILE:
       means: "A file on this machine cannot be read or written."
-      do: "Correct the path or its permissions, and run the command again."
+      do: "Correct the path or its permissions."
     E_GENERATED_BROKEN:
       means: "`generated/cluster.json` cannot be used."
       do: "Restore it from git, and run `npm run compile`."
@@ -460,7 +460,7 @@ repository:
       do: "Give the job a checkout of the repository."
     E_GITHUB:
       means: "GitHub answered a request with an error."
-      do: "Read its answer in the message, and run the job again."
+      do: "Read its answer, and run the job again."
     E_GITHUB_FORBIDDEN:
       means: "The token of the job may not do this on GitHub."
       do: "Give the job the permission that it needs."
@@ -517,13 +517,13 @@ repository:
       do: "Name another folder."
     E_RELEASE:
       means: "`update` cannot find, download or verify a release."
-      do: "Follow the hint, or name the source: `npm run update -- OWNER/REPOSITORY`."
+      do: "Name the source: `npm run update -- OWNER/REPOSITORY`."
     E_SEVERAL_CLUSTERS:
       means: "The repository has several clusters, and the command needs one."
       do: "Add `--cluster-name NAME`."
     E_STALE_GENERATED:
       means: "`generated/` differs from what `cluster.yaml` compiles to."
-      do: "Run `npm run compile`, and commit the result. Never edit files there."
+      do: "Run `npm run compile`, and commit the result."
     E_UNKNOWN_CLUSTER:
       means: "The repository has no cluster of that name."
       do: "Choose one of those that the hint lists."
@@ -573,7 +573,7 @@ cluster-yaml:
       do: "Use the key of `cluster.yaml` that the hint names."
     E_CONF_PATH:
       means: "A conf line names a path that the container lacks."
-      do: "[Bring the file](settings.md#files-in-the-containers) with `fe_files` or `be_files`."
+      do: "Bring the file with `fe_files` or `be_files`."
     E_CONF_SECRET:
       means: "A secret stands in the file."
       do: "Move it to a [variable](settings.md#secrets), and change it if others could read it."
@@ -710,7 +710,7 @@ warnings:
       do: "Correct its name, or delete it."
     W_CONF_PATH:
       means: "A setting names a file that the container may lack."
-      do: "[Bring the file](settings.md#files-in-the-containers) with `fe_files` or `be_files`."
+      do: "Bring the file with `fe_files` or `be_files`."
     W_CONF_SECRET:
       means: "A secret seems to stand in the file."
       do: "Move it to a [variable](settings.md#secrets) or a file on the machine, and change it."
@@ -755,7 +755,7 @@ warnings:
       do: "Write `cn: none`, or `cn: true` to keep it. Write the plain path before the first deploy; a running cluster must keep its location."
     W_STORAGE_CAPACITY:
       means: "StarRocks ignores `capacity`, and uses the whole disk."
-      do: "Use a partition, or set `storage_flood_stage_left_capacity_bytes` in `be_conf`."
+      do: "See [that key](keys-nodes.md) for other limits."
     W_USER_NAME:
       means: "The user differs from `root` only in its capitals, so it is another user."
       do: "Write `root`."
@@ -784,7 +784,7 @@ diagnoses:
       do: "Start an NTP client."
     D_CLUSTER_ID:
       means: "Its data belongs to another cluster."
-      do: "If nobody needs that data, move the folders and files aside that `diagnose` names."
+      do: "If nobody needs that data, move aside what `diagnose` names."
     D_CONF:
       means: "The node does not understand a line of its conf."
       do: "Correct `fe_conf` or `be_conf`."
@@ -793,7 +793,7 @@ diagnoses:
       do: "Read `npm run logs` from the end."
     D_DATA_LOST:
       means: "A data folder has become empty."
-      do: "Mount the disk, or see [lost disks](disks.md#a-be-has-lost-a-disk)."
+      do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
     D_DOCKER:
       means: "Docker cannot be used."
       do: "Run `npm run doctor`."
@@ -823,7 +823,7 @@ diagnoses:
       do: "Deploy. If the pull fails, try `docker pull` there."
     D_JOURNAL_DAMAGED:
       means: "The FE's copy of the journal is damaged."
-      do: "[Let it join anew](repair.md#let-a-broken-node-join-anew)."
+      do: "Run [`repair rejoin`](repair.md)."
     D_JVM:
       means: "The JVM refuses its options, or its heap is too small."
       do: "Correct `fe_java_options`, or raise `fe_heap`."
@@ -847,7 +847,7 @@ diagnoses:
       do: "Deploy: the FE joins again."
     D_META_UNREADABLE:
       means: "The metadata is damaged, or another release wrote it."
-      do: "Go back to the release that ran last. Or [let it join anew](repair.md#let-a-broken-node-join-anew)."
+      do: "Go back to the release that ran last, or `rejoin` it."
     D_NEWER_META:
       means: "A newer release wrote a journal entry that this one cannot read."
       do: "Go back to the newer release, or set `metadata_ignore_unknown_operation_type` until all FEs run."
@@ -874,10 +874,10 @@ diagnoses:
       do: "Run `npm run doctor`."
     D_OLD_ADDRESS:
       means: "The metadata belongs to an FE with another address."
-      do: "If the machine has a [new address](machines.md#change-the-address-of-a-machine), deploy."
+      do: "If the machine has a new address, deploy."
     D_OLDER_COPY:
       means: "A data folder holds an older copy than its node last ran with."
-      do: "Mount the disk, or see [older copies](disks.md#an-older-copy-of-the-data)."
+      do: "Mount the disk, or see [older copies](disks.md#older-copies)."
     D_OOM:
       means: "The kernel killed the process for lack of memory."
       do: "Lower `fe_heap` and `mem_limit`, or set `resources.memory`."
@@ -892,7 +892,7 @@ diagnoses:
       do: "Delete the container and the image there, and deploy."
     D_PERMISSION:
       means: "The node or the SSH user may not use a folder."
-      do: "Check its owner, mode and SELinux label, or set `ssh: { sudo: true }`."
+      do: "Check its owner, mode and SELinux label, or set `ssh.sudo`."
     D_PORT_TAKEN:
       means: "Another program holds a port of the node."
       do: "Stop that program."
@@ -907,7 +907,7 @@ diagnoses:
       do: "Write the machine into its `/etc/hosts`."
     D_ROLE_CONFLICT:
       means: "The metadata has another role than the FE's row."
-      do: "[Let it join anew](repair.md#let-a-broken-node-join-anew)."
+      do: "Run [`repair rejoin`](repair.md)."
     D_SECOND_CLUSTER:
       means: "An FE started empty, and founded a second cluster."
       do: "Stop that FE, move its metadata and both files `member` aside, and deploy."
@@ -937,10 +937,10 @@ diagnoses:
       do: "Allow `NOPASSWD` in `/etc/sudoers.d`."
     D_TABLETS_DAMAGED:
       means: "The headers of the BE's tablets are damaged."
-      do: "[Let it join anew](repair.md#let-a-broken-node-join-anew)."
+      do: "Run [`repair rejoin`](repair.md)."
     D_TOKEN:
       means: "Its metadata or storage has the token of another cluster."
-      do: "If nobody needs that data, move the folders and files aside that `diagnose` names."
+      do: "If nobody needs that data, move aside what `diagnose` names."
     D_ULIMIT:
       means: "Docker may not raise the limits of the container."
       do: "Lower `ulimits`, or raise those of the Docker service."
@@ -961,4 +961,4 @@ diagnoses:
       do: "Stop the node, and deploy."
     D_WRONG_MODE:
       means: "The FE started by IP address while its metadata has a name, or the reverse."
-      do: "Write the hosts as `SHOW FRONTENDS` shows them: [names](cluster-yaml.md#host-names-fqdn-mode) or addresses."
+      do: "Write the hosts as `SHOW FRONTENDS` shows them."
