@@ -51,6 +51,7 @@ export class Browser {
       '--disable-gpu',
       '--disable-dev-shm-usage',
       '--hide-scrollbars',
+      '--disable-lcd-text',
       '--no-first-run',
       '--disable-background-networking',
       '--disable-component-update',
@@ -106,7 +107,8 @@ export class Browser {
     const session = String(sessionId);
     const ask = (method: string, params: object = {}) => this.#ask(method, params, session);
     await ask('Page.enable');
-    await ask('Emulation.setDeviceMetricsOverride', { width, height: 800, deviceScaleFactor: 1, mobile: false });
+    // The window is low, because a picture is never lower than its window.
+    await ask('Emulation.setDeviceMetricsOverride', { width, height: 100, deviceScaleFactor: 1, mobile: false });
     const loaded = new Promise<void>(done => this.#loaded.set(session, done));
     await ask('Page.navigate', { url: pathToFileURL(file).href });
     await loaded;

@@ -8,7 +8,7 @@ import type { Browser } from './browser.ts';
 export const WIDTH = 900;
 
 /** GitHub's tables scroll within themselves, code too; nothing else does. */
-const LOOK = `
+export const LOOK = `
 body { margin: 0; font: 14px/1.5 "DejaVu Sans", "Noto Color Emoji", sans-serif; color: #1f2328; }
 article { padding: 16px; overflow-wrap: break-word; }
 h2 { font-size: 1.5em; border-bottom: 1px solid #d1d9e0; padding-bottom: .3em; } h3 { font-size: 1.25em; }
@@ -58,12 +58,14 @@ const fileUrl = (path: string): string => pathToFileURL(path).href;
 const require = createRequire(import.meta.url);
 const mermaidFile = require.resolve('@mermaid-js/tiny');
 
+/** Renders markdown as in comments and issues, where the end of a line is a line break. */
+export const commentHtml = (markdown: string): string =>
+  new Marked({ gfm: true, breaks: true }).parse(markdown, { async: false });
+
 /** A page as GitHub shows markdown, with less: what it would take out (scripts, for one) is left in, to be found. */
 function html(markdown: string, folds: 'open' | 'as written'): string {
-  // A line's end is one in comments and issues.
-  const article = new Marked({ gfm: true, breaks: true }).parse(markdown, { async: false });
   return `<!doctype html><meta charset="utf-8"><style>${LOOK}</style>
-<body data-folds="${folds === 'open' ? 'open' : ''}"><article>${article}</article></body>
+<body data-folds="${folds === 'open' ? 'open' : ''}"><article>${commentHtml(markdown)}</article></body>
 <script src="${fileUrl(mermaidFile)}"></script><script src="${fileUrl(join(import.meta.dirname, 'look.js'))}"></script>`;
 }
 

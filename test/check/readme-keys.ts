@@ -1,7 +1,8 @@
 /**
  * `npm run docs` writes what is made from data for people: the pages about keys and codes, the tables and statements of
- * other pages, the npm scripts of the commands, the verbs of the workflow `repair` and of the Action, and the hover text of
- * editors. Tests compare them. It also tries the examples of keys: does an edit do what the schema says?
+ * other pages, the npm scripts of the commands, the verbs of the workflow `repair` and of the Action, the hover text of
+ * editors, and the picture on the front page. Tests compare them. It also tries the examples of keys: does an edit do what
+ * the schema says?
  */
 import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -9,11 +10,12 @@ import { fileURLToPath } from 'node:url';
 import { editorSchema } from '#compiler/forms/editor-schema.ts';
 import { MANUAL_FOLDER, MANUAL_INDEX_PATH } from '#deploy/features/install/manual.ts';
 import { createUserStatements } from '#deploy/remote/starrocks/deploy-user.ts';
+import { refreshFrontPicture } from '../browser/front-picture.ts';
 import { misjudged } from '../unit/compiler/front/edits.ts';
 import { inputsTable, outputsTable } from './action-tables.ts';
 import { codePages } from './code-pages.ts';
 import { COMMAND_TABLES, SCRIPT_NAMES, scriptNamesText, withCommandScripts } from './command-scripts.ts';
-import { pagesTable, sampleComment } from './front-page.ts';
+import { pagesTable } from './front-page.ts';
 import { healthChecksText } from './health-entries.ts';
 import { withHoverText } from './hover-text.ts';
 import { keyPages } from './keys-table.ts';
@@ -50,7 +52,6 @@ export const schemaOf = (keys: string): string => `${JSON.stringify(editorSchema
 export const TABLES: Readonly<Record<string, () => string>> = {
   ...COMMAND_TABLES,
   checks: healthChecksText,
-  comment: sampleComment,
   pages: pagesTable,
   releases: releasesTable,
   verbs: verbsTable,
@@ -84,6 +85,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   for (const [path, text] of pageTexts()) await writeFile(path, withTables(text));
   await rewrite(KEYS, withHoverText);
   await writeFile(SCHEMA, schemaOf(await readFile(KEYS, 'utf8')));
+  await refreshFrontPicture();
   const wrong = misjudged();
   if (wrong.length > 0) throw new Error(`${KEYS}:\n${wrong.join('\n')}`);
 }

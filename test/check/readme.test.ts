@@ -1,8 +1,11 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { schemaKeys } from '#compiler/schema/keys.ts';
+import { MANUAL_FOLDER } from '#deploy/features/install/manual.ts';
+import { drawnHtml, FRONT_PICTURE, frontPictureHtml } from '../browser/front-picture.ts';
 import { withHoverText } from './hover-text.ts';
 import { keyPages } from './keys-table.ts';
 import {
@@ -20,6 +23,15 @@ import { withChoices, withModes } from './verbs-table.ts';
 
 const texts = pageTexts();
 
+const yamlExamples = (page: string): string[] =>
+  [...page.matchAll(/```yaml\n([\s\S]*?)```/g)].map(match => match[1] ?? '');
+
+const [FIRST_EXAMPLE = ''] = yamlExamples(texts.get(`${MANUAL_FOLDER}/cluster-yaml.md`) ?? '');
+
+/** An example shows only the keys that differ from the manual's first one. */
+const wholeFile = (example: string): string =>
+  example.startsWith('cluster:') ? example : stringify({ ...parse(FIRST_EXAMPLE), ...parse(example) });
+
 describe.each([...texts])('%s', (_path, text) => {
   it('has fresh tables: write them anew with `npm run docs`', () => {
     expect(text).toBe(withTables(text));
@@ -33,9 +45,8 @@ describe.each([...texts])('%s', (_path, text) => {
   });
 
   it('shows only cluster files that compile', () => {
-    const examples = [...text.matchAll(/```yaml\n(cluster:[\s\S]*?)```/g)].map(match => match[1] ?? '');
-    const findings = examples.flatMap(
-      example => compile({ file: 'cluster.yaml', text: example, previous: null }).diagnostics,
+    const findings = yamlExamples(text).flatMap(
+      example => compile({ file: 'cluster.yaml', text: wholeFile(example), previous: null }).diagnostics,
     );
     expect(findings.filter(({ severity }) => severity !== 'notice')).toEqual([]);
   });
@@ -65,6 +76,11 @@ it('no README takes the place of the front page', () => {
 it('README.md has the commands to try and to test it on its first screen', () => {
   const lines = texts.get('README.md')?.split('\n') ?? [];
   expect(lines.slice(0, 24).join('\n')).toMatch(/^npm ci && npm start .*\nnpm ci && npm test /m);
+});
+
+it('the picture in README.md shows what the program writes today: draw it anew with `npm run docs`', () => {
+  expect(texts.get('README.md')).toContain(`](${FRONT_PICTURE})`);
+  expect(drawnHtml()).toBe(frontPictureHtml());
 });
 
 it('README.md says on its first screen that hosted runners reach no private address', () => {
