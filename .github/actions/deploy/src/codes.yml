@@ -4,17 +4,17 @@
 
 plan:
   title: Codes of the plan
-  about: "The cluster cannot take a change, now or ever. See also [When a deploy refuses or waits](refusals.md)."
+  about: "The cluster [cannot take a change](refusals.md), now or ever."
   codes:
     E_ADDRESS_ALIVE:
-      means: "`cluster.yaml` gives a machine another address, but its nodes are alive at the old one."
+      means: "A machine has a new address, but its nodes are alive at the old one."
       do: "Put the old address back. If only SSH uses the new one, write it into `ssh.ssh_host`."
     E_ADDRESS_MOVED:
       means: "StarRocks cannot learn the new address of a machine, or nobody knows which BE it was. Registered anew, a BE would lose its tablets."
       do: "Give StarRocks a host name of that machine, or give the machine its old address."
     E_ADOPT:
       means: "`adopt` cannot take a node over: it differs from `cluster.yaml`, has another container name, or does not answer."
-      do: "Change `cluster.yaml` to match the machine, or rename the container, and adopt again."
+      do: "Make `cluster.yaml` match the machine, or rename the container."
     E_BE_PORT_MOVED:
       means: "A BE would get another `heartbeat_service_port`, which is part of its identity."
       do: "Put the old port back, or [replace the BE](keys-hosts.md#ports)."
@@ -25,7 +25,7 @@ plan:
       means: "A node runs, but could not start again, so it is not restarted."
       do: "Fix what the message names."
     E_DATA_MISSING:
-      means: "A node is to start, restart or reboot, but one of its data folders has become empty."
+      means: "A data folder of a node that is to start has become empty."
       do: "Mount the disk. If the data is lost or moved, deploy."
     E_DECLARED:
       means: "`drop` was asked for a node that `cluster.yaml` still names."
@@ -65,13 +65,13 @@ plan:
       do: "Put the old `shared_data` back, or found a new cluster."
     E_OUTAGE:
       means: "A step would make the cluster, or some of its data, unavailable."
-      do: "Add machines, or write `allow_outage: true` if an outage is acceptable now."
+      do: "Add machines, or accept that with `allow_outage: true`."
     E_OWN_MACHINE:
       means: "`reboot` was asked for the machine that it runs on."
       do: "Reboot that machine from another one."
     E_PLAN_UNSAFE:
-      means: "One fault could turn the plan into a loss, so nothing was changed. This is a bug in starrocks-ha."
-      do: "Report it, with the lines that the run prints."
+      means: "One fault could turn the plan into a loss, so nothing was changed."
+      do: "Report this bug, with the lines that the run prints."
     E_QUORUM:
       means: "Without this FE, too few followers would be up for a majority."
       do: "Start the other followers first."
@@ -100,11 +100,11 @@ plan:
       means: "A BE cannot leave, because a table has more replicas than BEs would stay."
       do: "Lower the replicas with the statements that the run prints."
     E_UNDECLARED:
-      means: "A machine has a container of the cluster that neither `cluster.yaml` nor its history in git names."
-      do: "Add it to `cluster.yaml`, or remove the container by hand."
+      means: "A machine has a container of the cluster that `cluster.yaml` has never named."
+      do: "Add it there, or remove the container by hand."
     E_UNKNOWN_MEMBER:
-      means: "StarRocks has a node that neither `cluster.yaml` nor its history in git names."
-      do: "Add it to `cluster.yaml`."
+      means: "StarRocks has a node that `cluster.yaml` has never named."
+      do: "Add it there."
     E_VERSION_AND_MORE:
       means: "The release of StarRocks changes together with something else."
       do: "Deploy one change, then the other."
@@ -130,7 +130,7 @@ machines:
       do: "Write an address that no machine has."
     E_BLOCKED:
       means: "A firewall or a missing route blocks connections between the nodes."
-      do: "Open the ports. `npm run doctor -- --fix` does that for ufw and firewalld."
+      do: "Open the ports, or run `npm run doctor -- --fix`."
     E_CLOCK:
       means: "The clocks of two machines differ. FEs refuse each other beyond 5 s."
       do: "Start an NTP client, and set the clock."
@@ -139,16 +139,16 @@ machines:
       do: "Fix the cause, and run `reboot` again."
     E_DATA_MOVED:
       means: "Data cannot move to its new folder, or a disk with tablets would be removed."
-      do: "[Fix the reason](disks.md#when-a-deploy-refuses-to-move-data), or name the old folder again."
+      do: "[Fix the reason](disks.md#refused-moves), or name the old folder again."
     E_DISK_FULL:
       means: "A disk is full, or an FE would not have enough room for its metadata."
-      do: "Free some space, and deploy again."
+      do: "Free some space."
     E_DISK_SHORT:
       means: "There is no room for the copy of the metadata that a change of the release needs."
-      do: "Free some space, for example by deleting old `meta.copy-…` folders."
+      do: "Free some space, such as old `meta.copy-…` folders."
     E_DOCKER:
       means: "Docker or Compose is missing, too old, or of a kind that cannot run the cluster."
-      do: "See [the requirements](prepare-machines.md#requirements)."
+      do: "See [the requirements](prepare-machines.md)."
     E_DOCKER_DOWN:
       means: "Docker does not run."
       do: "Run `systemctl start docker` there."
@@ -163,9 +163,9 @@ machines:
       do: "Stop that program, or write `fe: none` at that host."
     E_FOREIGN_STARROCKS:
       means: "The machine runs a StarRocks that this program did not start."
-      do: "[Adopt it](import.md#take-the-cluster-over), or leave that machine out."
+      do: "[Adopt it](import.md), or leave that machine out."
     E_IMAGE:
-      means: "A machine cannot pull an image, or `images` names one in a way that cannot work, such as without an exact version."
+      means: "A machine cannot pull an image, or `images` names one wrongly, such as without an exact version."
       do: "Check `starrocks.version`, `images`, and the login of the registry."
     E_IMAGE_SENT:
       means: "An image cannot be sent over SSH."
@@ -214,7 +214,7 @@ machines:
       do: "Stop that program, or [choose another port](cluster-yaml.md#ports)."
     E_PROBE:
       means: "The answer of a machine to `doctor` or `diagnose` is incomplete."
-      do: "Run it again. If it fails again, check whether the login shell exits early."
+      do: "If that repeats, check whether the login shell exits early."
     E_PULL_LIMIT:
       means: "The registry allows no more pulls for now."
       do: "Use [a login, a mirror or `over_ssh`](containers.md)."
@@ -235,10 +235,10 @@ machines:
       do: "Check whether `/tmp` is full or read-only."
     E_TOOLS:
       means: "A program that a deploy runs there is missing."
-      do: "Install coreutils, findutils, grep, sed, an awk, tar and util-linux."
+      do: "Install [the requirements](prepare-machines.md)."
     E_ULIMIT:
       means: "Docker may not raise the limits that a container asks for."
-      do: "Lower `ulimits` in `cluster.yaml`, or raise the limits of the Docker service."
+      do: "Lower `ulimits`, or raise those of the Docker service."
 
 connections:
   title: Codes of SSH and SQL
@@ -246,7 +246,7 @@ connections:
   codes:
     E_AUTH:
       means: "The SSH server does not accept the key for this user."
-      do: "Put the public key into that user's `authorized_keys`, or correct `ssh.user`."
+      do: "Put the public key into `authorized_keys`, or correct `ssh.user`."
     E_CONNECTION_LOST:
       means: "An SSH connection broke. The machine finishes the step that it began."
       do: "Deploy again."
@@ -285,7 +285,7 @@ connections:
       do: "Load one with `ssh-add FILE`, or pass `--identity FILE`."
     E_NO_LEADER:
       means: "No FE leads. More than half of the followers must run for that."
-      do: "Start the FEs that are down. `npm run repair -- diagnose` says why they are."
+      do: "Start the FEs that are down."
     E_NO_MEMBERS:
       means: "The FE does not list the members of its cluster."
       do: "Log in as root, or as a user with `cluster_admin` and `OPERATE ON SYSTEM`. Check that an FE leads."
@@ -329,7 +329,7 @@ connections:
       means: "A statement got no answer in time. `SHOW` hangs while there is no leader."
       do: "Check that most followers run, or raise `timeouts.query`."
     E_SQL_VALUE:
-      means: "A value in `generated/` is not safe to send to StarRocks, so the folder was edited or is damaged."
+      means: "A value in `generated/` is not safe to send: it was edited or is damaged."
       do: "Run `npm run compile`."
     E_SSH_ALGORITHMS:
       means: "The SSH server and this program have no algorithm in common."
@@ -362,7 +362,7 @@ runs:
       do: "See [backups](backup.md)."
     E_CANCELLED:
       means: "The run was cancelled."
-      do: "Run it again. It finishes any step that was interrupted."
+      do: "Run it again, which finishes the interrupted step."
     E_CUT_OFF:
       means: "In the history: that run was killed after its first step had begun."
       do: "Deploy again, if no later run has finished."
@@ -469,10 +469,10 @@ repository:
       do: "Name either files or `--from`. Add `--force` to replace the file."
     E_INPUT:
       means: "An input of the Action or an option of the command is missing or invalid."
-      do: "See the [inputs](action.md#inputs), or `--help`."
+      do: "See the [inputs](action.md), or `--help`."
     E_INVALID_CLUSTER:
       means: "`cluster.yaml` does not compile."
-      do: "Run `npm run compile`, which shows every problem with its line."
+      do: "`npm run compile` shows every problem."
     E_IN_THE_WAY:
       means: "`init` would overwrite files. Nothing was written."
       do: "Choose an empty folder. For a newer release, run `npm run update`."
@@ -502,7 +502,7 @@ repository:
       do: "Check `--hosts` and `--service`. A machine in maintenance takes part only if `--hosts` names it."
     E_NO_PROGRAM:
       means: "`update` ran in a repository that `init` did not write."
-      do: "[Migrate it](update.md#repositories-made-from-the-template) first."
+      do: "[Migrate it](update.md) first."
     E_NO_REPOSITORY:
       means: "`init --cluster` ran outside the repository of a cluster."
       do: "Go there, or make one with `init`."
@@ -526,13 +526,13 @@ repository:
       do: "Run `npm run compile`, and commit the result."
     E_UNKNOWN_CLUSTER:
       means: "The repository has no cluster of that name."
-      do: "Choose one of those that the hint lists."
+      do: "Choose one from the hint."
     E_UNKNOWN_HOST:
       means: "An address is not in `cluster.yaml`."
       do: "Choose one of its hosts. If StarRocks has that machine, run `npm run status`."
     E_UNKNOWN_SERVICE:
       means: "No host has a service of that name."
-      do: "Choose one of those that the hint lists."
+      do: "Choose one from the hint."
 
 cluster-yaml:
   title: Errors in cluster.yaml
@@ -609,7 +609,7 @@ cluster-yaml:
       do: "Check what else is in it: 10,000 addresses need a fifth of that."
     E_FORMAT:
       means: "A value has the wrong form."
-      do: "Write an [accepted form](values.md#accepted-forms)."
+      do: "Write an [accepted form](values.md)."
     E_MACHINE_SHARED:
       means: "Two clusters name the same machine."
       do: "Remove it from one of them."
@@ -663,7 +663,7 @@ cluster-yaml:
       do: "See the example in the [table of keys](keys.md)."
     E_UNKNOWN_KEY:
       means: "There is no such key here."
-      do: "Correct its spelling or indentation. See [all keys](keys.md)."
+      do: "Correct its spelling or indentation."
     E_VALUE:
       means: "The key does not take this value."
       do: "Write what the hint proposes."
@@ -768,11 +768,11 @@ warnings:
 
 diagnoses:
   title: Causes that diagnose finds
-  about: "`npm run repair -- diagnose` names one of these for each unhealthy node, and so does a deploy that fails."
+  about: "`npm run repair -- diagnose` names one of these for each unhealthy node."
   codes:
     D_ADDRESS:
       means: "The node uses another address than the registered one."
-      do: "Check with `ip address` that the machine has the address of `cluster.yaml`."
+      do: "Compare `ip address` there with `cluster.yaml`."
     D_BASTION:
       means: "The bastion cannot be used."
       do: "Fix the way to it, or correct `ssh.bastion`."
