@@ -135,9 +135,10 @@ frontend http_clients
   mode http
   acl load path_reg ^/api/[^/]+/[^/]+/_stream_load$ ^/api/transaction/load$
   acl transaction path_reg ^/api/transaction/(begin|prepare|commit|rollback)$
+  acl load_state path_reg ^/api/[^/]+/get_load_state$
   acl has_body req.hdr_val(content-length) gt 0
   acl has_body req.hdr(transfer-encoding) -m found
-  http-request lua.follow_load if { method PUT } load || { method PUT POST } transaction !has_body
+  http-request lua.follow_load if { method PUT } load || { method PUT POST } transaction !has_body || { method GET } load_state !has_body
   use_backend loads if { var(txn.load_address) -m found }
   default_backend http
 ${address === null ? '' : healthFrontend(proxy)}

@@ -79,7 +79,7 @@ core.register_action('follow_load', { 'http-req' }, function(txn)
   local request, socket = without_body(txn), connect_to_any_fe()
   if not socket then return end
   local answer
-  -- A follower sends transactions on to the leader.
+  -- A follower sends transactions, and questions about the state of a load, on to the leader.
   for _ = 1, 2 do
     answer = ask(socket, request)
     local target = target_of(answer)

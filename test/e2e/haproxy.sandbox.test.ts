@@ -189,6 +189,18 @@ describe.skipIf(!canRun)('HAProxy and a Stream Load', () => {
     }
   });
 
+  it('asks the leader for the state of a load, whichever FE the client would get', async () => {
+    const path = '/api/sales/get_load_state?label=a';
+    await startFeThat(at(1), redirectTo(`${at(3)}:8030`));
+    await startFeThat(at(2), redirectTo(`${at(3)}:8030`));
+    await startFeThat(at(3), ({ url, headers }) => ({ body: { url, login: headers.authorization } }));
+    await startServingProxy([at(1), at(2), at(3)]);
+    for (let client = 20; client < 30; client += 1) {
+      const { status, body } = await send({ method: 'GET', path, auth: 'app:secret', localAddress: at(client) });
+      expect([status, body]).toEqual([200, { url: path, login: `Basic ${btoa('app:secret')}` }]);
+    }
+  });
+
   it('gives the client a refusal of the FE, and the redirect to a BE that the proxy cannot reach', async () => {
     const away = [`http://${at(13)}:8040${LOAD}`, `http://db-9:8040${LOAD}`];
     const answers: HttpAnswer[] = [{ status: 401, body: 'denied' }, ...away.map(location => ({ location })), 'cut'];
