@@ -115,7 +115,18 @@ describe('before a planned stop, a BE', () => {
     const lake = (cn: string) => declared({ be: 0, cn }, { version, shared_data, default_replication_num: 1 });
     const world = meets(lake('x'), withBlacklists(lake(''), deployed(lake(''))));
     expect(kindsOf(lake('x'), world).flat().includes('addToBlacklist')).toBe(leaves);
-    expect(clientsOf(lake('x'), world).some(text => text.includes('before 4.0.0'))).toBe(!leaves);
+    // With shared data, the blacklist keeps no write away.
+    expect(clientsOf(lake('x'), world)).toContainEqual(expect.stringMatching(/^Writes can fail when a compute node/));
+  });
+
+  it.each([
+    ['3.5.6', true],
+    ['4.0.4', false],
+  ])('that computes beside BEs has no blacklist on %s, and the plan says so: %s', (version, says) => {
+    const mixed = (cn: string) => declared({ cn }, { version });
+    const world = meets(mixed('x'), withBlacklists(mixed(''), deployed(mixed(''))));
+    const told = clientsOf(mixed('x'), world).filter(text => text.startsWith('Writes can fail'));
+    expect(told).toEqual(says ? expect.arrayContaining([expect.stringContaining('before 4.0.0')]) : []);
   });
 });
 

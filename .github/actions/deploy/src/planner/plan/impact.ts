@@ -160,6 +160,7 @@ function clientEffects(v: ClusterView, operations: readonly Operation[]): string
 
 /** Returns a sentence for each reason why clients may notice the stop of this BE. */
 function cutOffWrites(v: ClusterView, node: BeNode): string[] {
+  if (v.desired.shared_data !== undefined) return [SHARED_DATA_WRITES_WARNING];
   const why = whyCannotBlacklist(v, node);
   if (why !== null) return [`Writes can fail when a BE stops. It does not leave first, because ${why}.`];
   if (v.world.blacklists === undefined) return [];
@@ -187,3 +188,7 @@ const countMachines = (backends: readonly BeNode[]): number => new Set(backends.
 /** An FE that starts forgets older load labels (label_keep_max_num, DatabaseTransactionMgr.removeExpiredTxns). */
 const LOAD_LABELS_WARNING =
   'After its restart, an FE may know only the last 1,000 load labels of a database: a load that is sent again later can be stored twice.';
+
+/** The node that owns a tablet's shard writes it, whether or not it is on a blacklist (OlapTableSink.createLocation). */
+const SHARED_DATA_WRITES_WARNING =
+  'Writes can fail when a compute node stops, and until StarRocks has given its tablets to other nodes.';

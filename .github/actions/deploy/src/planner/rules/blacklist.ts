@@ -20,7 +20,7 @@ import { nodeStep } from './step-builders.ts';
 /*
  * Writes fail if their BE stops, and an FE keeps choosing a BE until the leader has missed its heartbeats. So before a
  * planned stop, each FE blacklists the BE, and the run waits for the running loads. The BE is readmitted when it works
- * again.
+ * again. With `shared_data`, the blacklist keeps only queries away.
  */
 
 /** Returns why the BE must stop without being blacklisted first, as one clause; null if no reason is known. */
