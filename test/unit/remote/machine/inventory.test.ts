@@ -81,6 +81,13 @@ function look(): MachineInventory | null {
 
 const own = (seen: MachineInventory | null) => seen?.nodes.filter(({ home }) => home.startsWith(folder));
 
+test.each(['fe', 'be'] as const)('the conf file of our %s is the mounted one, which has the live changes', kind => {
+  docker(start(kind, 'at_the_start = 1\n'));
+  mkdirSync(join(folder, 'run/conf', kind), { recursive: true });
+  writeFileSync(join(folder, 'run/conf', kind, `${kind}.conf`), 'changed_live = 1\n');
+  expect(own(look())?.map(({ conf }) => conf)).toEqual(['changed_live = 1\n']);
+});
+
 test('an FE in a container is found below the shell that started it, whatever its name', () => {
   docker(start('fe', 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n'));
   const seen = look();

@@ -46,8 +46,11 @@ node() { # PID HOME CONTAINER
   kind=''
   for one in fe be; do [ ! -e "$root$2/conf/$one.conf" ] || kind=$one; done
   [ -n "$kind" ] || return 0
+  folder=$kind
   if tr '\0' '\n' <"/proc/$1/cmdline" 2>/dev/null | grep -qx -e --cn; then kind=cn; fi
-  conf=$root$2/conf/$kind.conf
+  # Our containers copy the conf file when they start. Only the mounted one has the settings that a deploy changed live.
+  conf=$root${2%/*}/run/conf/$folder/$kind.conf
+  [ -r "$conf" ] || conf=$root$2/conf/$kind.conf
   {
     printf 'kind %s\nhome %s\ncontainer %s\n' "$kind" "$2" "$3"
     printf 'cgroups %s\n' "$(tr '\n' ' ' <"/proc/$1/cgroup" 2>/dev/null)"
