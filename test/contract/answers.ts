@@ -1,4 +1,5 @@
 import { createConnection, type FieldPacket } from 'mysql2/promise';
+import { classifySqlError } from '#deploy/remote/starrocks/sql-failure.ts';
 import { becomes, QUERY_PORT } from '../e2e/cluster.ts';
 import type { LabCluster } from '../e2e/lab-cluster.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
@@ -7,8 +8,18 @@ import { patience } from '../lab/real-images.ts';
 import { observations } from './observations.ts';
 import { DEPLOYER, QUESTIONS, type Question } from './questions.ts';
 
-/** A question, and its answer without what differs between two clusters. */
-export type Exchange = readonly [question: string, answer: string];
+/** An answer without what differs between two clusters. */
+interface Answer {
+  readonly whole: string;
+  /** The names of its columns; none if it is no table. */
+  readonly columns: readonly string[];
+  /** The values and texts in it that the program reads. */
+  readonly read: string;
+}
+
+export interface Exchange extends Answer {
+  readonly question: string;
+}
 
 /** The value of each word in braces. */
 type Names = Readonly<Record<string, string>>;
@@ -44,14 +55,16 @@ export async function askContract(cluster: LabCluster, free: string): Promise<Ex
   const exchanges: Exchange[] = [];
   for (const question of QUESTIONS) {
     const sql = question.sql.replace(/\{(\w+)\}/g, (word, name: string) => ids[name] ?? addresses[name] ?? word);
-    exchanges.push([question.sql, await answer(follower.address, { ...question, sql }, general)]);
+    exchanges.push({ question: question.sql, ...(await answer(follower.address, { ...question, sql }, general)) });
   }
-  for await (const [question, seen] of observations(cluster, { leader, follower, other }))
-    exchanges.push([question, general(seen)]);
+  for await (const [question, seen, read = /.+/g] of observations(cluster, { leader, follower, other })) {
+    const whole = general(seen);
+    exchanges.push({ question, whole, columns: [], read: (whole.match(read) ?? []).join('\n') });
+  }
   return exchanges;
 }
 
-async function answer(host: string, question: Question, general: (text: string) => string): Promise<string> {
+async function answer(host: string, question: Question, general: (text: string) => string): Promise<Answer> {
   const connection = await createConnection({
     host,
     port: QUERY_PORT,
@@ -62,17 +75,21 @@ async function answer(host: string, question: Question, general: (text: string) 
     // The program asks the leader, or has its statements forwarded.
     await connection.query('SET forward_to_leader = true');
     const [rows, fields] = await connection.query({ sql: question.sql, timeout: patience(10_000) });
-    return Array.isArray(rows) ? table(question, fields, rows as Row[]) : 'OK';
+    return Array.isArray(rows) ? table(question, fields, rows as Row[]) : { whole: 'OK', columns: [], read: 'OK' };
   } catch (error) {
     const { errno, sqlState, message } = error as { errno: number; sqlState: string; message: string };
-    return general(`ERROR ${errno} (${sqlState}): ${message.replace(/\s+/g, ' ').trim()}`);
+    const whole = general(`ERROR ${errno} (${sqlState}): ${message.replace(/\s+/g, ' ').trim()}`);
+    // The program acts on the kind of an error. Of the other texts, it reads only that a value is invalid.
+    const read = ['ERROR', classifySqlError(message), ...(message.match(/Invalid value of config/) ?? [])].join(' ');
+    return { whole, columns: [], read };
   } finally {
     connection.destroy();
   }
 }
 
 /** The names of all columns, then each different row once. */
-function table({ values = '', forms = '', where }: Question, fields: FieldPacket[], rows: readonly Row[]): string {
+function table(question: Question, fields: FieldPacket[], rows: readonly Row[]): Answer {
+  const { values = '', forms = '', where, rowsVary } = question;
   const named = (columns: string): string[] => columns.split(' ').filter(name => name !== '');
   const lines = rows
     .filter(row => where === undefined || where[1].test(row[where[0]] ?? ''))
@@ -82,8 +99,13 @@ function table({ values = '', forms = '', where }: Question, fields: FieldPacket
         ...named(forms).map(name => `${name}=${withoutDigits(row[name] ?? '')}`),
       ].join(' | '),
     );
-  const header = `columns: ${fields.map(({ name }) => name).join(' ')}`;
-  return [header, ...[...new Set(lines.map(line => line || 'a row'))].sort()].join('\n');
+  const columns = fields.map(({ name }) => name);
+  const shown = [...new Set(lines.map(line => line || 'a row'))].sort();
+  return {
+    whole: [`columns: ${columns.join(' ')}`, ...shown].join('\n'),
+    columns,
+    read: rowsVary ? '' : shown.join('\n'),
+  };
 }
 
 const withoutDigits = (value: string): string =>

@@ -11,7 +11,8 @@ interface Hosts {
   readonly other: LabHost;
 }
 
-type Seen = readonly [question: string, answer: string];
+/** `read` finds the parts of the answer that the program reads; without it, that is the whole answer. */
+type Seen = readonly [question: string, answer: string, read?: RegExp | undefined];
 
 const FE_PORT = 8030;
 
@@ -39,7 +40,8 @@ async function* httpPaths({ leader, follower }: Hosts): AsyncGenerator<Seen> {
     ['a BE', leader, BE_PORT, '/api/health', /.+/g],
   ] as const) {
     const { status, body } = await get(host, port, path);
-    yield [`GET ${path} of ${name}`, [status, ...(body.match(wanted) ?? []).sort()].join('\n')];
+    const answer = [status, ...(body.match(wanted) ?? []).sort()].join('\n');
+    yield [`GET ${path} of ${name}`, answer, path === '/api/health' ? /^\d+/g : undefined];
   }
 }
 
@@ -62,7 +64,7 @@ const exitCode = async (host: LabHost, service: string): Promise<string> =>
 /** Returns the last line of a node's logs that matches, from the match on. */
 async function logged(host: LabHost, kind: 'fe' | 'be', pattern: RegExp): Promise<string> {
   const { stdout } = await host.run(`docker logs --tail 2000 starrocks-${kind} 2>&1`);
-  return stdout.match(new RegExp(pattern, 'g'))?.at(-1)?.trim() ?? `no line has ${pattern}`;
+  return stdout.match(new RegExp(pattern, 'g'))?.at(-1)?.trim() ?? 'no such line';
 }
 
 async function* backendStops(cluster: LabCluster, { leader, other }: Hosts): AsyncGenerator<Seen> {
@@ -74,30 +76,31 @@ async function* backendStops(cluster: LabCluster, { leader, other }: Hosts): Asy
     const rows = await cluster.sql(leader, "SHOW PROC '/statistic'");
     return rows.find(one => one['DbName'] === CLIENT_DATABASE)?.['UnhealthyTabletNum'] !== '0';
   };
+  const read = /Alive=\w+|is shutting down/g;
   await must(other, 'docker update --restart no starrocks-be && docker kill --signal TERM starrocks-be');
   await closes(other, BE_PORT);
-  yield ['SIGTERM to a BE: its row when its ports have closed', await row()];
+  yield ['SIGTERM to a BE: its row when its ports have closed', await row(), read];
   yield ['SIGTERM to a BE: its end', await exitCode(other, 'starrocks-be')];
   await becomes(async () => (await row()).startsWith('Alive=false'), true);
-  yield ['SIGTERM to a BE: its row later', await row()];
+  yield ['SIGTERM to a BE: its row later', await row(), read];
   await becomes(unhealthy, true);
   await must(other, 'docker start starrocks-be');
   await opens(other, BE_PORT);
   await (await cluster.client()).end();
   await becomes(unhealthy, false);
-  yield ['A BE is back, and its replicas have caught up: its row', await row()];
+  yield ['A BE is back, and its replicas have caught up: its row', await row(), read];
 }
 
 async function* backendFails(host: LabHost): AsyncGenerator<Seen> {
   const conf = `${host.deployDir}/conf/be/be.conf`;
   await must(host, `docker kill starrocks-be; cp ${conf} /root/be.conf`);
-  for (const [line, pattern] of [
-    ['be_service_threads = 1.5', /Invalid value.*\n.*/],
-    ['min_file_descriptor_number = 8192', /File descriptor.*/],
+  for (const [line, pattern, read] of [
+    ['be_service_threads = 1.5', /Invalid value.*\n.*/, /Invalid value of config/g],
+    ['min_file_descriptor_number = 8192', /File descriptor.*/, /File descriptor number is less than/g],
   ] as const) {
     await must(host, `{ cat /root/be.conf; echo '${line}'; } >${conf} && docker start starrocks-be`);
     const ended = await exitCode(host, 'starrocks-be');
-    yield [`A BE starts with ${line}`, `${ended}\n${await logged(host, 'be', pattern)}`];
+    yield [`A BE starts with ${line}`, `${ended}\n${await logged(host, 'be', pattern)}`, read];
   }
 }
 

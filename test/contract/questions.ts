@@ -18,7 +18,8 @@ import { badReplicasStatement } from '#deploy/remote/starrocks/table-replicas.ts
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 
 /**
- * A statement, and the part of its answer on which the program depends. The names of all columns count, and every error.
+ * A statement, and the part of its answer on which the program depends. The record also has the names of all columns, and
+ * the text of every error.
  * `{leader}`, `{follower}` and `{free}` stand for addresses; `{be}`, `{database}`, `{table}`, `{partition}`,
  * `{index}` and `{tablet}` for ids.
  */
@@ -30,6 +31,8 @@ export interface Question {
   readonly forms?: string;
   /** Only the rows count in which this column matches. */
   readonly where?: readonly [column: string, value: RegExp];
+  /** Other releases have other rows here, such as more databases or other defaults. So only the record compares them. */
+  readonly rowsVary?: true;
   /** The user for deploys asks, and not root. */
   readonly by?: 'deployer';
 }
@@ -83,8 +86,13 @@ const NODES: readonly Question[] = [
 ];
 
 const TABLES: readonly Question[] = [
-  { sql: "SHOW PROC '/statistic'", values: 'DbName', forms: 'DbId TabletNum ReplicaNum UnhealthyTabletNum' },
-  { sql: "SHOW PROC '/dbs'", values: 'DbName', forms: 'DbId' },
+  {
+    sql: "SHOW PROC '/statistic'",
+    values: 'DbName',
+    forms: 'DbId TabletNum ReplicaNum UnhealthyTabletNum',
+    rowsVary: true,
+  },
+  { sql: "SHOW PROC '/dbs'", values: 'DbName', forms: 'DbId', rowsVary: true },
   { sql: "SHOW PROC '/dbs/{database}'", values: 'TableName State Type', forms: 'TableId' },
   { sql: showPartitionsStatement(ORDERS), values: 'PartitionName PartitionKey ReplicationNum' },
   { sql: showReplicaStatusStatement(ORDERS, null), values: 'Status', forms: 'TabletId BackendId' },
@@ -125,7 +133,7 @@ const TABLETS: readonly Question[] = [
   },
   { sql: badReplicasStatement(ORDERS) },
   { sql: "SHOW PROC '/cluster_balance/pending_tablets'", where: ['TabletId', /^$/] },
-  { sql: "SHOW PROC '/transactions'", values: 'DbName', forms: 'DbId' },
+  { sql: "SHOW PROC '/transactions'", values: 'DbName', forms: 'DbId', rowsVary: true },
   { sql: "SHOW PROC '/transactions/{database}/running'", where: ['TransactionId', /^$/] },
 ];
 
@@ -163,12 +171,14 @@ const SETTINGS: readonly Question[] = [
     sql: changedBeSettingsStatement(1000),
     values: 'NAME VALUE DEFAULT',
     where: ['NAME', /^(local_library_dir|s3_compatible_fs_list|plugin_path|datacache_skip_read_factor|min_file_.*)$/],
+    rowsVary: true,
   },
   {
     sql: mutableBeSettingsStatement(['sys_log_level', 'be_port', 'no_such']),
     values: 'NAME VALUE DEFAULT',
     forms: 'BE_ID',
     where: ['NAME', /^(sys_log_level|be_port|tablet_max_versions|streaming_load_max_mb|write_buffer_size)$/],
+    rowsVary: true,
   },
   { sql: beMetricsStatement(healthMetricNames('be')), values: 'NAME LABELS', forms: 'BE_ID VALUE' },
 ];

@@ -9,7 +9,7 @@ const FILE = join(import.meta.dirname, '../stand-in/transcripts/4.1/contract.txt
 
 /** Each question stands behind `> `, and its answer below it. */
 export const asText = (exchanges: readonly Exchange[]): string =>
-  exchanges.map(([question, answer]) => `> ${question}\n${answer}\n`).join('\n');
+  exchanges.map(({ question, whole }) => `> ${question}\n${whole}\n`).join('\n');
 
 export const readRecord = (): string => readFileSync(FILE, 'utf8');
 

@@ -2,12 +2,15 @@ import { afterAll, beforeAll, expect } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
 import { importReleases, importStarRocks } from '../lab/starrocks-images.ts';
-import { Cluster, type Options } from './cluster.ts';
+import { becomes, Cluster, type Options } from './cluster.ts';
 import { WritingClient } from './writing-client.ts';
 
+/** Warnings about the disks of this machine, or about what a story declares. No release of StarRocks causes them. */
+const OF_THE_SURROUNDINGS = /^(meta-disk|disk-filling|certificate|connections|no-(new|proven)-backup)$/;
+
 /**
- * A cluster on the machines of a lab. From its first deploy on, it has tables with rows and a client that writes all the
- * time. After each deploy, it must have every row that it has acknowledged.
+ * A cluster on the machines of a lab. After its first deploy, it must have no warning. From then on, it has tables with
+ * rows and a client that writes all the time. After each deploy, it must have every row that it has acknowledged.
  */
 export class LabCluster extends Cluster<LabHost> {
   #client: Promise<WritingClient> | null = null;
@@ -23,9 +26,16 @@ export class LabCluster extends Cluster<LabHost> {
   }
 
   override async deploy(): Promise<RunReport> {
+    const isUntouched = this.#client === null;
     const report = await super.deploy();
     await this.expectAllRows();
+    if (isUntouched) await becomes(() => this.#warnings(), []);
     return report;
+  }
+
+  async #warnings(): Promise<RunReport['findings']> {
+    const { findings } = await this.run('status');
+    return findings.filter(({ kind, severity }) => severity === 'warning' && !OF_THE_SURROUNDINGS.test(kind));
   }
 
   override wipe(): Promise<void> {

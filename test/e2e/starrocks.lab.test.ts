@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { askContract } from '../contract/answers.ts';
+import { askContract, type Exchange } from '../contract/answers.ts';
+import { partsThatProgramReads } from '../contract/parts-read.ts';
 import { asText, RECORDED_RELEASE, readRecord, writeRecord } from '../contract/record.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
@@ -10,14 +11,14 @@ import { LabCluster } from './lab-cluster.ts';
 const version = storyRelease(RECORDED_RELEASE);
 
 /** Founds a cluster on new machines with these images, and returns its answers. */
-async function answersOf(importImages: (lab: Lab) => Promise<void>): Promise<string> {
+async function answersOf(importImages: (lab: Lab) => Promise<void>): Promise<Exchange[]> {
   const lab = await startLab({ hosts: 3, docker: true });
   const cluster = new LabCluster(lab, { version });
   try {
     await importImages(lab);
     cluster.declare();
     await cluster.deploy();
-    return asText(await askContract(cluster, lab.freeAddress));
+    return await askContract(cluster, lab.freeAddress);
   } finally {
     cluster.remove();
     await lab.stop();
@@ -26,9 +27,12 @@ async function answersOf(importImages: (lab: Lab) => Promise<void>): Promise<str
 
 describeInLab('the contract of StarRocks', () => {
   it(`is answered by the stand-in as by the real ${version}`, async () => {
-    const real = isReal ? await answersOf(lab => importStarRocks(lab, version)) : readRecord();
-    if (isRecording) writeRecord(real);
+    const real = isReal ? await answersOf(lab => importStarRocks(lab, version)) : null;
+    if (real !== null && isRecording) writeRecord(asText(real));
     // A new cluster has no tables of users.
-    expect(await answersOf(lab => importStandIn(lab, version, { ...QUICK, STANDIN_TABLES: 'none' }))).toBe(real);
+    const played = await answersOf(lab => importStandIn(lab, version, { ...QUICK, STANDIN_TABLES: 'none' }));
+    if (real === null || isRecording) expect(asText(played)).toBe(readRecord());
+    // Every patch may add columns and reword errors.
+    else expect(partsThatProgramReads(real, played)).toBe(partsThatProgramReads(played, played));
   });
 });
