@@ -1,14 +1,15 @@
 import names from './conf-names.json' with { type: 'json' };
 import defaults from './fe-defaults.json' with { type: 'json' };
-import { isAtLeast, RELEASE_SERIES, seriesOf } from './release-table.ts';
+import { FIRST_RELEASE_BY_FEATURE, findReleaseSeries, isAtLeast, RELEASE_SERIES, seriesOf } from './release-table.ts';
 import table from './variable-defaults.json' with { type: 'json' };
 
 /**
  * The default of each key of fe.conf, as ADMIN SHOW FRONTEND CONFIG prints it (from Config.java of 2.5 to 3.5, and
  * running FEs of 4.1 and 4.2). If a default has changed, the entry is an object keyed by the minor versions that
- * changed it. `*` stands for the FE's own folder, or for a value that the FE derives from its machine.
+ * changed it, with null where the patches of a series differ. `*` stands for the FE's own folder, or for a value that
+ * the FE derives from its machine. Any patch may change another default, so a value that differs proves nothing.
  */
-const FE_DEFAULTS: Readonly<Record<string, string | Readonly<Record<string, string>>>> = defaults;
+const FE_DEFAULTS: Readonly<Record<string, string | Readonly<Record<string, string | null>>>> = defaults;
 
 const FE_CONF_KEYS: readonly string[] = Object.keys(FE_DEFAULTS);
 
@@ -17,7 +18,7 @@ const entryOf = (name: string) => (Object.hasOwn(FE_DEFAULTS, name) ? FE_DEFAULT
 /** Returns the defaults that a key has had in any series; none for a key that is not known. */
 function feDefaultsOfAllSeries(name: string): string[] {
   const known = entryOf(name) ?? {};
-  return typeof known === 'string' ? [known] : Object.values(known);
+  return typeof known === 'string' ? [known] : Object.values(known).flatMap(value => value ?? []);
 }
 
 /** Whether an FE derives the default of this key from its machine. */
@@ -28,7 +29,7 @@ const UNVERIFIED_SERIES = '4.0';
 
 /**
  * Tells whether the value is the default of an FE of this release.
- * @returns null if that is not known: the key or the release is too new, or the FE derives the value from its machine
+ * @returns null if that is not known: the key is too new, patches differ, or the FE derives the value from its machine
  */
 export function isFeDefault(name: string, value: string, release: string): boolean | null {
   const byDefault = defaultOf(name, release);
@@ -51,7 +52,7 @@ function defaultOf(name: string, release: string): string | null {
   const last = changes.findLast(({ name: since }) => isAtLeast(release, `${since}.0`)) ?? changes[0];
   const next = last === undefined ? undefined : changes[changes.indexOf(last) + 1];
   if (seriesOf(release) === UNVERIFIED_SERIES && next?.name === '4.1') return null;
-  return last === undefined ? null : (known[last.name] ?? '');
+  return last === undefined ? null : (known[last.name] ?? null);
 }
 
 function matches(value: string, byDefault: string): boolean {
@@ -165,6 +166,14 @@ export const VARIABLES_SET_BY_NEW_CLUSTER: ReadonlyMap<string, string> = new Map
 ]);
 
 /**
+ * SQL variables whose default is empty, which SET GLOBAL refuses, with the text that means the same
+ * (SetStmtAnalyzer.java).
+ */
+export const TEXTS_FOR_EMPTY_DEFAULTS: ReadonlyMap<string, string> = new Map([
+  ['follower_query_forward_mode', 'DEFAULT'],
+]);
+
+/**
  * SQL variables that SET GLOBAL refuses, because they are read-only or belong to one session (GlobalVariable.java,
  * SessionVariable.java).
  */
@@ -207,7 +216,12 @@ export const S3_VOLUME_PROPERTIES: readonly string[] = [
   'num_partitioned_prefix',
 ].map(name => `aws.s3.${name}`);
 
-/**
- * The first StarRocks release that `S3_VOLUME_PROPERTIES` was not checked against, and that may have more properties.
- */
-export const FIRST_RELEASE_WITH_UNCHECKED_S3_PROPERTIES = '4.2.0';
+/** Returns those of `S3_VOLUME_PROPERTIES` that this release has. */
+export const s3VolumePropertiesOf = (release: string): readonly string[] =>
+  S3_VOLUME_PROPERTIES.filter(
+    name => name !== 'aws.s3.use_web_identity_token_file' || isAtLeast(release, FIRST_RELEASE_BY_FEATURE.webIdentity),
+  );
+
+/** Whether this release may have properties that we do not know: one of 4.2 or later, or a patch newer than our table. */
+export const mayHaveMoreS3Properties = (release: string): boolean =>
+  isAtLeast(release, '4.2.0') || !isAtLeast(findReleaseSeries(release)?.newest ?? release, release);

@@ -141,6 +141,7 @@ export const SETTINGS_NODES_CHANGE_THEMSELVES: Readonly<Record<FeOrBe, ReadonlyS
     'disable_storage_page_cache',
     'block_cache_enable',
     'datacache_unified_instance_enable',
+    'datacache_auto_adjust_enable',
     'enable_datacache_disk_auto_adjust',
   ]),
 };

@@ -113,6 +113,8 @@ export const FIRST_RELEASE_BY_FEATURE = {
   beAwaitsHeartbeat: '3.4.5',
   /** StarRocks has `ADD COMPUTE NODE BLACKLIST`. All supported releases have the blacklist for BEs. */
   computeNodeBlacklist: '4.0.0',
+  /** A storage volume has the property `aws.s3.use_web_identity_token_file`. */
+  webIdentity: '4.0.0',
   /** StarRocks has `ALTER SYSTEM TRANSFER LEADER`. */
   transferLeader: '4.2.0',
 } as const;

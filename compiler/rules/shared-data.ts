@@ -3,7 +3,7 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { bePortNames } from '../ports/names.ts';
-import { FIRST_RELEASE_WITH_UNCHECKED_S3_PROPERTIES, S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
+import { mayHaveMoreS3Properties, s3VolumePropertiesOf } from '../releases/known-settings.ts';
 import { isAtLeast } from '../releases/release-table.ts';
 import { confLinesAsRecord, confValueText } from '../schema/settings.ts';
 import { childNode, type Located, listItems, textValue, type YamlNode } from '../source/node.ts';
@@ -128,9 +128,9 @@ function unknownProperties(
   { properties, secrets }: DraftSharedData,
   version: Located<string> | undefined,
 ): ClusterYamlFinding[] {
-  if (version === undefined || isAtLeast(version.value, FIRST_RELEASE_WITH_UNCHECKED_S3_PROPERTIES)) return [];
+  if (version === undefined || mayHaveMoreS3Properties(version.value)) return [];
   return [...properties, ...secrets]
-    .filter(({ name }) => name.startsWith('aws.s3.') && !S3_VOLUME_PROPERTIES.includes(name))
+    .filter(({ name }) => name.startsWith('aws.s3.') && !s3VolumePropertiesOf(version.value).includes(name))
     .map(({ name, key }) => ({
       code: 'E_UNKNOWN_KEY',
       at: key,

@@ -65,6 +65,15 @@ check_env() {
   [[ $BE_INDEX == 0 ]] || STATE=$RUN/state/be-$BE_INDEX
 }
 
+# StarRocks' minimal images lack curl and do not run as root. A new BE would then never be healthy, or fail without this reason.
+check_image() {
+  local tool first=${BE_STORAGE_PATHS%%:*}
+  for tool in curl mysql; do
+    command -v "$tool" >/dev/null || die "this image has no $tool: use one of StarRocks that is not minimal"
+  done
+  [[ -w $first || ! -e $first ]] || die "user $UID cannot write $first: is the disk read-only, or does the image not run as root?"
+}
+
 # Copies the compiled conf files over those of the image, and keeps its other files, which StarRocks needs.
 lay_conf() { cp -R "$RUN/conf/be/." "$ROOT/be/conf/"; }
 
@@ -269,6 +278,7 @@ main() {
     fi
     say "starting with the storage of cluster $(id_of "$(head -n 1 <<<"$known")")"
   else
+    check_image
     await_registration
     say 'starting with empty storage'
   fi

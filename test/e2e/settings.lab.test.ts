@@ -11,9 +11,10 @@ import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 describeInLab('what runs, and what git says', () => {
   let cluster: LabCluster;
   let containers: string[];
+  let fe_conf: object = { max_running_txn_num_per_db: 1500 };
   const declare = (variables?: object): void =>
     cluster.declare({
-      defaults: { fe_conf: { max_running_txn_num_per_db: 1500 }, be_conf: { streaming_load_max_mb: 10240 } },
+      defaults: { fe_conf, be_conf: { streaming_load_max_mb: 10240 } },
       more: { variables },
     });
 
@@ -113,10 +114,16 @@ describeInLab('what runs, and what git says', () => {
     await expectVariable('time_zone', 'Europe/Berlin');
   });
 
-  it('imports the variables that differ from those of a new cluster', async () => {
+  it('imports a setting that was changed live, and the variables that differ from those of a new cluster', async () => {
+    fe_conf = { ...fe_conf, tablet_create_timeout_second: 120 };
+    const follower_query_forward_mode = 'leader';
+    declare({ query_timeout: 700, time_zone: 'Europe/Berlin', enable_profile: 'on', follower_query_forward_mode });
+    await cluster.deploy();
     const { text } = await imported(cluster, knownHosts());
+    expect(text).toMatch(/tablet_create_timeout_second: "?120/);
     expect(parse(text ?? '').variables).toEqual({
       enable_profile: true,
+      follower_query_forward_mode,
       query_timeout: 700,
       time_zone: 'Europe/Berlin',
     });
@@ -128,6 +135,7 @@ describeInLab('what runs, and what git says', () => {
     await cluster.deploy();
     await expectVariable('query_timeout', '300');
     await expectVariable('enable_profile', 'false');
+    await expectVariable('follower_query_forward_mode', 'DEFAULT');
     await expectVariable('activate_all_roles_on_login', 'true');
     expect(verdict(await cluster.run('drift'))).toEqual(AS_DECLARED);
     expect(await cluster.touchedSince(containers)).toEqual([]);

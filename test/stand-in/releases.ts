@@ -95,3 +95,6 @@ export const endsGracefully = (release: string, role: 'leader' | 'other'): boole
     release,
     role === 'leader' ? FIRST_RELEASE_BY_FEATURE.leaderDrains : FIRST_RELEASE_BY_FEATURE.followerDrains,
   );
+
+/** Returns whether errors have the texts of 4.1, and not those of 3.5. That they came with 4.0 is assumed. */
+export const hasNewErrorTexts = (release: string): boolean => isAtLeast(release, '4.0.0');

@@ -224,6 +224,14 @@ describe('3.5: one FE, one follower that never started, one BE', () => {
     expectLike(await fe.sql('SHOW BACKENDS'), '3.5/show-backends.tsv');
   });
 
+  it('words errors as 3.5 does, where 4.1 has other texts', async () => {
+    const blocks = transcript('3.5/contract-differences.txt').matchAll(/^> (.+)\n(.+)$/gm);
+    const real = [...blocks].map(([, statement = '', answer]) => [statement, answer] as const);
+    await fe.sql("CREATE USER 'deployer'");
+    for (const [statement, answer] of real) expect(await fe.refusal(statement)).toBe(answer);
+    expect(real).toHaveLength(5);
+  });
+
   it('announces MySQL 8.0.33', async () => {
     expect(await fe.sql('SELECT VERSION()')).toEqual([{ 'version()': '8.0.33' }]);
     expect((await fe.sql('SELECT current_version()'))[0]?.['current_version()']).toMatch(/^3\.5\.1-[0-9a-f]{7}$/);

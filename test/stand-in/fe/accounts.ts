@@ -1,3 +1,4 @@
+import { hasNewErrorTexts } from '../releases.ts';
 import { passwordHash } from '../wire/mysql-packets.ts';
 import { asks, type CatalogRule, changes, NAME, plain, propertiesIn, TEXT, table } from './catalog-rule.ts';
 import type { ClusterState, User } from './cluster-state.ts';
@@ -94,6 +95,11 @@ const setProperties = (name: string | undefined, list: string | undefined) =>
     withUser(state, plain(name), ({ properties }) => ({ properties: { ...properties, ...propertiesIn(list) } })),
   );
 
+const userExistsText = (account: string, release: string): string =>
+  hasNewErrorTexts(release)
+    ? `user ${account} already exists!`
+    : `Operation CREATE USER failed for ${account} : user already exists`;
+
 export const ACCOUNT_RULES: readonly CatalogRule[] = [
   [
     'SHOW ROLES',
@@ -143,11 +149,11 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
   [`ALTER USER ${ACCOUNT} SET PROPERTIES ?(.+)`, ([name, list]) => setProperties(name, list)],
   [
     `CREATE USER( IF NOT EXISTS)? (${WORD})(?:@(${TEXT}))?(?: IDENTIFIED (?:BY (${TEXT})|WITH \`?mysql_native_password\`? AS '\\*([0-9a-f]{40})'))?(?: DEFAULT ROLE (${LIST}))?`,
-    ([ifNew, word, host = '%', password, hash, list]) =>
+    ([ifNew, word, host = '%', password, hash, list], release) =>
       changes(admin, state => {
         const name = plain(word);
         if (name in state.users && ifNew !== undefined) return state;
-        if (name in state.users) throw analyzing(`user '${name}'@'%' already exists!`);
+        if (name in state.users) throw analyzing(userExistsText(`'${name}'@'%'`, release));
         const password_hash = hash?.toLowerCase() ?? passwordHash(plain(password));
         const roles = namesIn(list);
         const user: User = { password_hash, host: plain(host), roles, default_roles: roles, grants: [] };

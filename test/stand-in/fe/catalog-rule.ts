@@ -24,7 +24,7 @@ export type CatalogStatement =
 /** A blank in the pattern stands for white space. A group that did not match is undefined. */
 export type CatalogRule = readonly [
   pattern: string,
-  make: (groups: readonly (string | undefined)[]) => CatalogStatement,
+  make: (groups: readonly (string | undefined)[], release: string) => CatalogStatement,
 ];
 
 export const asks = (need: Need, answer: (state: ClusterState, by: Sender) => Table): CatalogStatement => ({

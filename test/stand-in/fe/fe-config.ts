@@ -1,5 +1,6 @@
 import { confValueKind, knownConfKeys } from '#compiler/releases/known-settings.ts';
 import { isMutableSetting, mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
+import type { Log } from '../process/log.ts';
 import { isAtLeast } from '../process/release.ts';
 import { likePattern } from './like-pattern.ts';
 import { type RunMode, readRunMode } from './run-mode.ts';
@@ -97,9 +98,11 @@ export class FeConfig {
   readonly javaOptions: string;
   readonly #values = new Map<string, string>();
   readonly #known: readonly (readonly [name: string, key: Key])[];
+  readonly #log: Log;
 
   /** Throws BadValue. Ignores a key that this release does not know, without a message. */
-  constructor(conf: ReadonlyMap<string, string>, release: string) {
+  constructor(conf: ReadonlyMap<string, string>, release: string, log: Log) {
+    this.#log = log;
     this.#known = [
       ...Object.entries(known).filter(([, { since }]) => since === undefined || isAtLeast(release, since)),
       ...others(release),
@@ -145,6 +148,7 @@ export class FeConfig {
     if (/^(?:int|long|short)$/.test(type) && !/^-?\d+$/.test(value)) throw new BadValue(`For input string: "${value}"`);
     refuseInvalid(name, value);
     this.#values.set(name, type === 'boolean' ? String(value.toLowerCase() === 'true') : value);
+    this.#log('INFO', `set config ${key} to ${value}`, 'ConfigBase.setMutableConfig():357');
     return true;
   }
 

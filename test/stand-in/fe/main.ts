@@ -73,7 +73,7 @@ function readFeConf(): Map<string, string> {
 
 function feConfigOf(conf: ReadonlyMap<string, string>): FeConfig {
   try {
-    return new FeConfig(conf, release);
+    return new FeConfig(conf, release, log);
   } catch (error) {
     return fail(error instanceof BadValue ? error.message : String(error));
   }

@@ -315,7 +315,7 @@ export function parseStatement(sql: string, release: string): Statement {
   if (backup !== null) return backup;
   for (const [pattern, make] of catalog) {
     const match = pattern.exec(sql);
-    if (match !== null) return make(match.slice(1));
+    if (match !== null) return make(match.slice(1), release);
   }
   for (const [pattern, make, since] of compiled) {
     const match = isAtLeast(release, since) ? pattern.exec(sql) : null;
@@ -329,6 +329,10 @@ function noViableStatement(sql: string): string {
   const [, , third] = words;
   if (/^\s*ALTER\s+SYSTEM\s+\S/i.test(sql) && third !== undefined) {
     const detail = `Unexpected input '${third[0]}', the most similar input is {<EOF>, ';'}`;
+    return `Getting syntax error at line 1, column ${third.index}. Detail message: ${detail}.`;
+  }
+  if (/^\s*SHOW\s+COMPUTE\s+NODE\s/i.test(sql) && third !== undefined) {
+    const detail = `Unexpected input '${third[0]}', the most similar input is {'NODES'}`;
     return `Getting syntax error at line 1, column ${third.index}. Detail message: ${detail}.`;
   }
   const at = words[1]?.index ?? words[0]?.index ?? 0;

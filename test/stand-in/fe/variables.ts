@@ -1,3 +1,4 @@
+import { hasNewErrorTexts } from '../releases.ts';
 import { asks, type CatalogRule, changes, NAME, plain, type Sender, TEXT, table } from './catalog-rule.ts';
 import { onSystem } from './privileges.ts';
 import { analyzing, SqlError } from './sql-error.ts';
@@ -9,6 +10,7 @@ const NEW: Readonly<Record<string, string>> = {
   enable_profile: 'false',
   enable_rewrite_simple_agg_to_meta_scan: 'true',
   exec_mem_limit: '2147483648',
+  follower_query_forward_mode: '',
   new_planner_optimize_timeout: '3000',
   query_timeout: '300',
   sql_mode: 'ONLY_FULL_GROUP_BY',
@@ -32,17 +34,25 @@ function defaultOf(name: string): string {
 }
 
 /** Returns a value as StarRocks shows it afterwards (SetStmtAnalyzer.java, VariableMgr.java). Throws SqlError. */
-function asStored(name: string, value: string): string {
+function asStored(name: string, value: string, release: string): string {
   if (/^(true|false)$/.test(defaultOf(name))) {
     if (/^(on|true|1|off|false|0)$/i.test(value)) return String(/^(on|true|1)$/i.test(value));
-    throw new SqlError(`Incorrect argument type to variable '${name}'`, 1232, '42000');
+    throw hasNewErrorTexts(release)
+      ? new SqlError(`Incorrect argument type to variable '${name}'`, 1232, '42000')
+      : new SqlError(`Variable '${name}' can't be set to the value of '${value}'`, 1231, '42000');
   }
   if (name === 'sql_mode') return value.toUpperCase().split(',').sort().join();
   if (name === 'time_zone') return zone(value);
+  if (name === 'follower_query_forward_mode') return forwardMode(value);
   if (!/^-?\d+$/.test(value)) throw analyzing(`${name} is not a number`);
   const least = name === 'sql_select_limit' ? 0 : 1;
   if (Number(value) < least) throw analyzing(`${name} must be equal or greater than ${least}`);
   return value;
+}
+
+function forwardMode(value: string): string {
+  if (/^(default|follower|leader)$/i.test(value)) return value;
+  throw analyzing(`Unsupported follower query forward mode: ${value}, supported list is DEFAULT,FOLLOWER,LEADER`);
 }
 
 function zone(value: string): string {
@@ -74,9 +84,10 @@ export const VARIABLE_RULES: readonly CatalogRule[] = [
   ],
   [
     `SET GLOBAL (${NAME}) ?= ?(${TEXT}|\\w+)`,
-    ([name, value]) =>
+    ([name, value], release) =>
       changes(onSystem('OPERATE'), state => {
-        const stored = /^default$/i.test(value ?? '') ? defaultOf(plain(name)) : asStored(plain(name), plain(value));
+        const written = /^default$/i.test(value ?? '') ? defaultOf(plain(name)) : plain(value);
+        const stored = asStored(plain(name), written, release);
         return { ...state, variables: { ...state.variables, [plain(name)]: stored } };
       }),
   ],

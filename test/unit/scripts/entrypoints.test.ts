@@ -1,5 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { appendFileSync, chmodSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { uutils, withoutUutils } from '../remote/machine/uutils.ts';
 import { backends, ContainerRoot, frontends, MASTER, SELF } from './container.ts';
@@ -48,7 +48,39 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
     c = new ContainerRoot(coreutils === 'uutils' ? [uutils] : []);
   });
 
+  it.each(['fe', 'be'] as const)('a new %s says that its image has no curl, and does not wait', async kind => {
+    const bin = c.path('few');
+    mkdirSync(bin);
+    for (const name of readdirSync('/usr/bin')) if (name !== 'curl') symlinkSync(`/usr/bin/${name}`, `${bin}/${name}`);
+    const script = `run/bin/${kind}-entrypoint.sh`;
+    c.program(script, c.read(script).replace('set -euo pipefail', `$&; PATH=${bin}`));
+    const { ended, log } = c.start(`${kind}-entrypoint.sh`);
+    expect([await ended, c.starts]).toEqual([1, []]);
+    expect(log()).toMatch(/^\S+ \w+-entrypoint: this image has no curl: /);
+  });
+
+  it.skipIf(process.getuid?.() === 0).each([
+    ['fe', 'fe/meta'],
+    ['be', 'be/storage'],
+  ] as const)('a new %s says that its user cannot write %s', async (kind, folder) => {
+    chmodSync(c.path(folder), 0o555);
+    const { ended, log } = c.start(`${kind}-entrypoint.sh`);
+    expect([await ended, c.starts]).toEqual([1, []]);
+    expect(log()).toContain('does the image not run as root?');
+  });
+
   describe('an FE with whole metadata', () => {
+    it('notes each setting that is changed after its start, without the value', async () => {
+      const line = (name: string) => `INFO (a|1) [ConfigBase.setMutableConfig():357] set config ${name} to secret\n`;
+      c.wholeMetadata();
+      c.write('fe/log/fe.log', line('before_the_start'));
+      c.write('run/state/fe/changed-settings', 'before_the_start ');
+      c.start('fe-entrypoint.sh');
+      await started();
+      appendFileSync(c.path('fe/log/fe.log'), ['first', 'first', 'second'].map(line).join(''));
+      await expect.poll(() => c.read('run/state/fe/changed-settings'), { timeout: 5000 }).toBe('first second ');
+    });
+
     it('starts at once and without a helper, though no other FE answers', async () => {
       c.wholeMetadata();
       c.start('fe-entrypoint.sh');

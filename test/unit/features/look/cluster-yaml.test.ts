@@ -248,7 +248,7 @@ test('a setting keeps the older name of the conf file; one that is in memory onl
   );
   expect(body(text)).toContain('    fe_conf:\n      disable_balance: true\n');
   expect(notes).toContain(
-    'The FE on 10.0.0.11 runs with qe_slow_log_ms = 777, but its next restart forgets that: it is not in fe.conf.',
+    'The FE on 10.0.0.11 runs with qe_slow_log_ms = 777, which fe.conf lacks: unless that is the default of 4.1.8, its next restart forgets it.',
   );
 });
 

@@ -23,9 +23,26 @@ const shows = (name: string, value: string, more: Partial<RunningSetting> = {}) 
   ...more,
 });
 
-/** The world in which all nodes of one kind show these settings. */
-function meets(to: Compiled, settings: readonly RunningSetting[], { from = to, kind = 'fe' } = {}): World {
-  const seen = to.runningAs(from);
+/** The world in which each FE has logged a change of these settings. */
+function withChangesLogged(world: World, changed_settings: readonly string[]): World {
+  const machines = Object.entries(world.hosts).map(([address, machine]) => {
+    if (!machine.known) return [address, machine] as const;
+    const { fe } = machine.value;
+    return [
+      address,
+      knownValue({ ...machine.value, fe: { ...fe, state: { ...fe.state, changed_settings } } }),
+    ] as const;
+  });
+  return { ...world, hosts: Object.fromEntries(machines) };
+}
+
+/** The world in which all nodes of one kind show these settings. With `logged` null, FEs keep no list of changes. */
+function meets(
+  to: Compiled,
+  settings: readonly RunningSetting[],
+  { from = to, kind = 'fe', logged = settings.map(({ name }) => name) as readonly string[] | null } = {},
+): World {
+  const seen = logged === null ? to.runningAs(from) : withChangesLogged(to.runningAs(from), logged);
   const world = { ...seen, ...diffSettingsAgainstMachines(to.desired, seen) };
   const running = Object.fromEntries(hosts.map(host => [`${host}/starrocks-${kind}`, knownValue(settings)]));
   return {
@@ -98,6 +115,27 @@ describe('a running value without a line', () => {
       `max_routine_load_task_num_per_be = 64 is not in cluster.yaml, and is lost with the restart of 3 FEs (${hosts.join(', ')}). ${toKeep}`,
     );
     expect(byHand(to, end)).toEqual([]);
+  });
+
+  it('is the default of a patch that we do not know, if nobody has changed it since the start of the FE', () => {
+    expect(meets(declared, shown, { logged: ['qe_slow_log_ms'] }).setting_drift).toEqual({});
+  });
+
+  it('is named if it was changed under its old name', () => {
+    const renamed = [shows('tablet_sched_disable_balance', 'true', { aliases: ['disable_balance'] })];
+    expect(byHand(declared, meets(declared, renamed, { logged: ['disable_balance'] }))).toHaveLength(1);
+  });
+
+  it.each([
+    ['keeps no list of changes', '', null],
+    ['logs no changes', 'sys_log_level: WARN, ', []],
+  ])('is no warning if the FE %s, but a plan that restarts the FE names it', (_, line, logged) => {
+    const [from, to] = [withFeConf(`${line}qe_max_connection: 1000`), withFeConf(`${line}qe_max_connection: 2000`)];
+    const world = meets(to, shown, { from, logged });
+    expect(byHand(to, world)).toEqual([]);
+    expect(rolloutDangers(to.desired.cluster, world, planOf(to, world).waves)).toContainEqual(
+      expect.stringMatching(/^max_routine_load_task_num_per_be = 64 .* Unless that is the default of its release, /),
+    );
   });
 
   it('is not shown if it is a secret', () => {

@@ -198,6 +198,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     write(m, 'data/fe/state/peers', '10.0.0.2\n10.0.0.3\n');
     write(m, 'state/fe/peers', '10.0.0.3\nno machine\n');
     for (const name of ['joining', 'refused']) write(m, `state/fe/${name}`, '');
+    write(m, 'state/fe/changed-settings', 'qe_slow_log_ms disable_balance ');
     write(m, 'state/be/member', '12345\n/opt/starrocks/be/storage\n');
     write(m, 'data/be/storage/cluster_id', '12345-3.3.18');
     write(m, 'data/be/second/cluster_id', '');
@@ -225,6 +226,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
         peers: ['10.0.0.2', '10.0.0.3'],
         switches: Object.fromEntries(UPGRADE_SETTING_NAMES.map(key => [key, '7'])),
         unhealthy: 4,
+        changed_settings: ['qe_slow_log_ms', 'disable_balance'],
       },
     });
     expect(world.be).toEqual({ 'starrocks-be': { storage: 'partial', cluster_id: '12345', member: '12345' } });

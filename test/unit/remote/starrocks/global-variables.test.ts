@@ -8,6 +8,7 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   query_timeout: '300',
   time_zone: 'Etc/UTC',
   enable_adaptive_sink_dop: 'false',
+  follower_query_forward_mode: '',
 };
 
 /** A new cluster. It refuses the time zone `utc`, and shows `+8:00` with two digits. */
@@ -16,6 +17,8 @@ function cluster(): { readonly sql: SqlConnection; readonly values: Record<strin
   const query = async (statement: string) => {
     const [, name, value] = /^SET GLOBAL `(\w+)` = (?:'(.*)'|DEFAULT)$/.exec(statement) ?? [];
     if (value === 'utc') throw new SqlFailure('refused', "Unknown or incorrect time zone: 'utc'.");
+    if (name === 'follower_query_forward_mode' && !value)
+      throw new SqlFailure('refused', 'Unsupported follower query forward mode: ,');
     if (name !== undefined) values[name] = value?.replace('+8', '+08') ?? DEFAULTS[name] ?? '';
     return Object.entries(values).map(([Variable_name, Value]) => ({
       Variable_name,
@@ -58,4 +61,18 @@ test('the default is the value of a new cluster, also where StarRocks names anot
     values: { enable_adaptive_sink_dop: null, query_timeout: null },
   });
   expect(values).toEqual(cluster().values);
+});
+
+test('a variable whose empty default StarRocks refuses is reset, also after a failure, and then counts as the default', async () => {
+  const { sql, values } = cluster();
+  const set = (follower_query_forward_mode: string | null, more = {}) =>
+    setGlobalVariables(sql, { kind: 'setVariables', values: { follower_query_forward_mode, ...more } });
+  expect((await problemOf(set('leader', { time_zone: 'utc' }))).code).toBe('E_VARIABLE');
+  expect(values['follower_query_forward_mode']).toBe('DEFAULT');
+  await set('leader');
+  await set(null);
+  expect((await readGlobalVariables(sql)).get('follower_query_forward_mode')).toEqual({
+    value: 'DEFAULT',
+    isDefault: true,
+  });
 });

@@ -63,6 +63,15 @@ check_env() {
   [[ ${FE_ROLE:-follower} =~ ^(follower|observer)$ ]] || die "$ENV_FILE: FE_ROLE must be follower or observer"
 }
 
+# StarRocks' minimal images lack curl and do not run as root. A new FE would then wait for ever, or fail without this reason.
+check_image() {
+  local tool
+  for tool in curl mysql; do
+    command -v "$tool" >/dev/null || die "this image has no $tool: use one of StarRocks that is not minimal"
+  done
+  [[ -w $META || ! -e $META ]] || die "user $UID cannot write $META: is the disk read-only, or does the image not run as root?"
+}
+
 # Copies the compiled conf files over those of the image, and keeps its other files (hadoop_env.sh,
 # udf_security.policy), which StarRocks needs.
 lay_conf() {
@@ -242,6 +251,18 @@ watch_until_ready() {
   fi
 }
 
+# Reads the FE's log, and keeps the names of the settings that were changed while it runs (ConfigBase.setMutableConfig). An
+# FE does not tell its defaults, so only this list shows that somebody has set a value. The values may be secrets.
+note_changed_settings() {
+  local name seen=' '
+  mkdir -p "$STATE"
+  grep --line-buffered -aoE 'set config [A-Za-z0-9_]+ to ' | while read -r _ _ name _; do
+    [[ $seen != *" $name "* ]] || continue
+    seen+="$name "
+    echo -n "$name "
+  done >"$STATE/changed-settings"
+}
+
 # fe.conf sends all logs to files, because statements would push the FE's own lines out of the container's log. This
 # function copies only fe.log there, up to its last line, which says why an FE ended.
 start() { # start [--helper LIST]
@@ -253,6 +274,7 @@ start() { # start [--helper LIST]
   trap 'kill -TERM "$fe" 2>/dev/null || true' TERM INT
   tail --pid="$fe" -s 0.2 -c "+$((old + 1))" -F "$log" 2>/dev/null &
   mirror=$!
+  tail --pid="$fe" -s 0.2 -c "+$((old + 1))" -F "$log" 2>/dev/null | note_changed_settings &
   # A signal interrupts `wait` while the FE is still shutting down, so wait again.
   while kill -0 "$fe" 2>/dev/null; do
     code=0
@@ -300,6 +322,7 @@ main() {
       refuse "$META is incomplete (an FE that was killed while it founded or joined). Deploy again (it moves the folder aside), or move it aside by hand and restart this container." partial
       ;;
   esac
+  check_image
   if [[ $FE_INDEX == 0 ]] && ! remembers member && ! remembers joining && [[ -z $(peers) ]]; then
     say "founding the cluster ${CLUSTER:-}: the metadata is empty, and this machine has never met another FE"
     remember founding ''

@@ -70,7 +70,9 @@ function changedSettings(source: HostImportContext, node: RunningNode | undefine
     const changes = unwritten
       .map(([name, value]) => `${name} = ${holdsSecret(name, value) ? '***' : value}`)
       .join(', ');
-    note(`the FE on ${machine.address} runs with ${changes}, but its next restart forgets that: it is not in fe.conf`);
+    note(
+      `the FE on ${machine.address} runs with ${changes}, which fe.conf lacks: unless that is the default of ${release}, its next restart forgets it`,
+    );
   }
   return Object.fromEntries([...lines].filter(([name, value]) => isFeDefault(present(name), value, release) !== true));
 }

@@ -17,7 +17,7 @@ import {
 import { memoize } from '../world/memoize.ts';
 import type { BeData } from '../world/node-data.ts';
 import { isProxy, KEEPALIVED, openedPorts, type ServicePlacement, servicePlacementsOf } from '../world/placement.ts';
-import { describeNodes, groupDrift } from '../world/setting-drift.ts';
+import { describeNodes, groupDrift, isSetByHand } from '../world/setting-drift.ts';
 import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/virtual-ip.ts';
 import { findReachedMachine, isNodeResponding, nodeKey, reachedMachines, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
@@ -85,7 +85,7 @@ const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length ==
  * reset them, because somebody may depend on them.
  */
 export const manuallyChangedSettingWarnings = (v: ClusterView): Deviation[] =>
-  groupDrift(v, ({ declared }) => !declared).map(({ name, running, expected, nodes, where, toKeep }) => ({
+  groupDrift(v, isSetByHand).map(({ name, running, expected, nodes, where, toKeep }) => ({
     kind: 'set-by-hand',
     severity: 'warning',
     node: keyOf(nodes),

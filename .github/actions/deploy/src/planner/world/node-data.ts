@@ -77,6 +77,8 @@ export interface FeState {
   readonly unhealthy?: number;
   /** A downgrade is under way: the FE starts with the setting that lets it read the journal of a newer leader. */
   readonly reads_newer?: true;
+  /** The settings that the FE has logged as changed since its start; absent if its start script keeps no such list. */
+  readonly changed_settings?: readonly string[];
 }
 
 /** The state of a BE's storage folders. `storage` is `partial` if only some of them have a cluster id. */

@@ -1,11 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
-import {
-  isMutableSetting,
-  SETTINGS_NODES_CHANGE_THEMSELVES,
-  settingDefault,
-} from '#compiler/releases/live-settings.ts';
+import { SETTINGS_NODES_CHANGE_THEMSELVES, settingDefault } from '#compiler/releases/live-settings.ts';
 import { hideIfSecret } from '#compiler/rules/secret-detection.ts';
 import { groupBy } from '../../base/group-by.ts';
 import {
@@ -52,6 +48,9 @@ export function hasProcessEndedBetween(before: World['hosts'], after: World['hos
   return is?.state !== 'running' || is.started_at !== was?.started_at;
 }
 
+/** Whether somebody has certainly changed a setting that cluster.yaml does not mention. */
+export const isSetByHand = ({ declared, may_be_default }: SettingDrift): boolean => !declared && !may_be_default;
+
 /** A setting that has drifted to the same value on several FEs, or on several BEs. */
 export interface DriftGroup extends SettingDrift {
   readonly nodes: readonly ClusterNode[];
@@ -71,7 +70,8 @@ export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: C
     const [{ node, drift }] = group;
     const nodes = group.map(one => one.node);
     const line = `${drift.name}: ${/^[\w.%/-]+$/.test(drift.running) ? drift.running : JSON.stringify(drift.running)}`;
-    const toKeep = `To keep it, write \`${line}\` under \`${node.service.kind}_conf\` in cluster.yaml.`;
+    const when = drift.may_be_default ? 'Unless that is the default of its release' : 'To keep it';
+    const toKeep = `${when}, write \`${line}\` under \`${node.service.kind}_conf\` in cluster.yaml.`;
     return { ...drift, nodes, where: describeNodes(nodes), toKeep };
   });
 }
@@ -141,6 +141,15 @@ export function findSettingDrift(
   return Object.fromEntries(found);
 }
 
+/**
+ * Returns the names of the settings that were changed since this FE started. Returns null if that is not known: its
+ * container is adopted or older than the list, or its conf file keeps such changes out of fe.log.
+ */
+function changedSinceStart({ machine }: ClusterNode, conf: ReadonlyMap<string, string>): readonly string[] | null {
+  const isLogged = /^info$/i.test(conf.get('sys_log_level') ?? 'INFO') && conf.get('sys_log_to_console') !== 'true';
+  return isLogged ? (machine?.fe.state.changed_settings ?? null) : null;
+}
+
 function comparer(
   desired: ClusterJson,
   node: ClusterNode,
@@ -152,14 +161,16 @@ function comparer(
   const text = confOf(node, texts.wanted);
   const [wanted, there] = [parseCompiledConf(text, env), parseCompiledConf(confOf(node, texts.now), env)];
   const ofClusterYaml = parseCompiledConf(text.split(USER_CONF_SECTION_HEADING)[1] ?? '', {});
+  const changed = kind === 'fe' ? changedSinceStart(node, there) : null;
   return ({ name, aliases, value, byDefault: shownDefault }) => {
     const lineIn = (conf: ReadonlyMap<string, string>) =>
       [name, ...aliases].map(one => conf.get(one)).find(line => line !== undefined && line !== '');
     const [line, old] = [lineIn(wanted), lineIn(there)];
     // The next deploy changes this line, and its plan says so.
     if (!isContainerUpToDate(node) && line !== old) return [];
-    const byDefault =
-      shownDefault ?? (isMutableSetting(kind, name, release) ? settingDefault(kind, name, release) : null);
+    // Without a line and without a change, the value is the FE's default, whatever our table says.
+    if (line === undefined && changed !== null && ![name, ...aliases].some(one => changed.includes(one))) return [];
+    const byDefault = shownDefault ?? settingDefault(kind, name, release);
     const expected = line ?? (SETTINGS_NODES_CHANGE_THEMSELVES[kind].has(name) ? null : byDefault);
     // Skip values that cannot be compared: the node expands `${…}` itself, and some releases mask secrets with
     // asterisks.
@@ -182,6 +193,7 @@ function comparer(
         expected: hideIfSecret(name, toConfSyntax(expected)),
         declared: line !== undefined,
         ...(live !== null && { live }),
+        ...(line === undefined && shownDefault === undefined && changed === null && { may_be_default: true as const }),
       },
     ];
   };

@@ -117,6 +117,8 @@ export interface SettingDrift {
   readonly declared: boolean;
   /** The value to send to the running node to undo the drift; absent if only a restart undoes it. */
   readonly live?: string;
+  /** The value differs only from our table of defaults, and the FE cannot tell whether somebody has set it. */
+  readonly may_be_default?: true;
 }
 
 export interface MemoryChange {

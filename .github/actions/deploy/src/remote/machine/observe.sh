@@ -223,9 +223,8 @@ look_fe() { # META STATE COPY
   newest storage-image "$1"/image/starmgr/image.[0-9]*
   each "$1/image/ROLE" role
   each "$1/image/VERSION" version
-  if remembers "$2" "$3" member; then told="${told}member $line$line_end"; fi
-  for one in joining founding refused; do
-    if remembers "$2" "$3" "$one"; then told=$told$one$line_end; fi
+  for one in member joining founding refused changed-settings; do
+    if remembers "$2" "$3" "$one"; then told="$told$one $line$line_end"; fi
   done
   each "$2/switches" switch
   each "$2/peers" peer

@@ -8,7 +8,7 @@ import { splitIntoLineGroups } from './command-output.ts';
 
 export function parseFeData(text: string): FeData {
   const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
-  const meta = value('meta');
+  const [meta, changed] = [value('meta'), value('changed-settings')];
   return {
     meta: meta === 'whole' || meta === 'partial' ? meta : 'empty',
     image: value('image') === null ? null : Number(value('image')),
@@ -28,6 +28,7 @@ export function parseFeData(text: string): FeData {
       switches: switchesOf(text),
       ...unhealthyOf(text),
       ...(/^switch reads_newer true$/m.test(text) && { reads_newer: true }),
+      ...(changed !== null && { changed_settings: changed.match(/\w+/g) ?? [] }),
     },
   };
 }

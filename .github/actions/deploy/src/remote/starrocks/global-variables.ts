@@ -1,5 +1,5 @@
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
-import { VARIABLES_SET_BY_NEW_CLUSTER } from '#compiler/releases/known-settings.ts';
+import { TEXTS_FOR_EMPTY_DEFAULTS, VARIABLES_SET_BY_NEW_CLUSTER } from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../../base/error.ts';
 import { type SetVariablesStatement, variableHasValue } from '../../planner/world/by-sql/reconcilers.ts';
 import type { GlobalVariable } from '../../planner/world/status-rows.ts';
@@ -16,8 +16,10 @@ export const SHOW_VERBOSE_VARIABLES = 'SHOW VERBOSE VARIABLES';
  * Returns true if a global value is the default, by its row of SHOW VERBOSE VARIABLES. Comparing texts is not enough:
  * the default of sql_mode is shown as a number, and its value as a list of words.
  */
-const isVariableDefault = ({ Value, Default_value, Is_changed }: SqlRow, value: string): boolean =>
-  value === Default_value || (value === Value && Is_changed === '0');
+const isVariableDefault = ({ Variable_name = '', Value, Default_value, Is_changed }: SqlRow, value: string): boolean =>
+  value === Default_value ||
+  (value === Value && Is_changed === '0') ||
+  value.toUpperCase() === TEXTS_FOR_EMPTY_DEFAULTS.get(Variable_name);
 
 /** Parses the answers to SHOW GLOBAL and SHOW VERBOSE VARIABLES. @returns variables by their names in lower case */
 export function parseGlobalVariables(
@@ -43,7 +45,8 @@ export async function readGlobalVariables(
 
 /** Returns the SET GLOBAL statement for a variable. @param value null to restore the default */
 export function setGlobalStatement(name: string, value: string | null): string {
-  const wanted = value ?? VARIABLES_SET_BY_NEW_CLUSTER.get(name);
+  const forEmpty = value ? undefined : TEXTS_FOR_EMPTY_DEFAULTS.get(name);
+  const wanted = forEmpty ?? value ?? VARIABLES_SET_BY_NEW_CLUSTER.get(name);
   return `SET GLOBAL ${sqlName(name)} = ${wanted === undefined ? 'DEFAULT' : sqlLiteral(wanted)}`;
 }
 
